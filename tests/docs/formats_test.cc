@@ -92,9 +92,9 @@ std::optional<std::string> decodedValue(const Row& row) {
   return "unknown type";
 }
 
-std::string dump(const BufferChain& parts) {
+std::string dump(const BufferChain& chain) {
   std::string hex;
-  for (const Part& part : parts.list()) hex += toHex(std::get<Buffer>(part).view());
+  for (const ChainPart& part : chain.parts()) hex += toHex(std::get<Buffer>(part).view());
   return hex;
 }
 

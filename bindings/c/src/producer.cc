@@ -95,7 +95,7 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
 
 [[nodiscard]] Error checkDeliveryQueue(const klamm_producer_t* producer) {
   if (!producer->queue) return {ErrorCode::IllegalState, "the producer was created without delivery_queue_limit"};
-  if (!producer->home.isHere())
+  if (!producer->home.isCurrent())
     return Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal();
   return {};
 }
@@ -154,7 +154,7 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
     if (Error error = checkedHeaders(record, headers)) return error;
     bytes.headers = headers;
   }
-  if (!queue || !home.isHere())
+  if (!queue || !home.isCurrent())
     return detail::sendAs(mode, *backend, bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->enter()) {
     if (queue->isClosed()) return {ErrorCode::Closed, "cannot send after close()"};
@@ -189,7 +189,7 @@ int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_op
 }
 
 void klamm_producer_free(klamm_producer_t* producer) {
-  if (c::isA(producer) && !isDelivering(producer) && producer->home.isHere()) delete producer;
+  if (c::isA(producer) && !isDelivering(producer) && producer->home.isCurrent()) delete producer;
 }
 
 int32_t klamm_producer_send(klamm_producer_t* producer, const klamm_producer_record_t* record, klamm_error_t** error) {
@@ -237,7 +237,7 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(producer, error, [&] {
     Error wrong = producer->backend->close(timeoutOrForever(timeout_ms));
-    if (!wrong && producer->queue && producer->home.isHere()) producer->queue->close();  // after the last delivery
+    if (!wrong && producer->queue && producer->home.isCurrent()) producer->queue->close();  // after the last delivery
     return wrong;
   });
 }

@@ -133,8 +133,8 @@ class PartitionLog {
                                         bool minOneMessage, bool listsAborted = false);
   /// Returns the batches that `takes` accepts, from the one that contains `offset` up to the end of its segment at
   /// most.
-  [[nodiscard]] Result<Part> readWhile(std::int64_t offset,
-                                       const std::function<bool(const record::BatchHeader&)>& takes);
+  [[nodiscard]] Result<ChainPart> readWhile(std::int64_t offset,
+                                            const std::function<bool(const record::BatchHeader&)>& takes);
   /// Calls `visit` with every whole batch from `offset` to the log end, in order; stops early when it returns an error.
   [[nodiscard]] Status forEachBatch(std::int64_t offset,
                                     const std::function<Status(const record::RecordBatchView&)>& visit);

@@ -74,7 +74,7 @@ std::vector<AbortedTransaction> PartitionLog::abortedTransactions(std::int64_t f
   return aborted;
 }
 
-Result<Part> PartitionLog::readWhile(std::int64_t offset, const std::function<bool(const BatchHeader&)>& takes) {
+Result<ChainPart> PartitionLog::readWhile(std::int64_t offset, const std::function<bool(const BatchHeader&)>& takes) {
   if (broken_) return fail(broken_);
   for (auto place = placeOf(offset); place != segments_.end(); ++place) {
     KLAMM_TRY_ASSIGN(const auto first, place->second->find(offset));
@@ -85,9 +85,9 @@ Result<Part> PartitionLog::readWhile(std::int64_t offset, const std::function<bo
       if (isTaken) length += header.sizeInBytes();
       return isTaken;
     }));
-    return length == 0 ? Part() : place->second->range(first->position, length);
+    return length == 0 ? ChainPart() : place->second->range(first->position, length);
   }
-  return Part();
+  return ChainPart();
 }
 
 Status PartitionLog::forEachBatch(std::int64_t offset, const std::function<Status(const RecordBatchView&)>& visit) {

@@ -226,14 +226,14 @@ Status Segment::checkIndexes() {
   return {};
 }
 
-Result<Part> Segment::range(std::uint64_t position, std::uint64_t length) {
+Result<ChainPart> Segment::range(std::uint64_t position, std::uint64_t length) {
   KLAMM_TRY_ASSIGN(const auto open, file());
   if (auto handle = open->handle())
-    return Part(FileRange{.file = std::move(handle), .offset = position, .length = length});
+    return ChainPart(FileRange{.file = std::move(handle), .offset = position, .length = length});
   std::vector<std::byte> bytes(length);
   KLAMM_TRY_ASSIGN(const std::size_t got, open->readAt(position, bytes));
   bytes.resize(got);
-  return Part(Buffer::adopt(std::move(bytes)));
+  return ChainPart(Buffer::adopt(std::move(bytes)));
 }
 
 Result<record::RecordBatchView> Segment::readBatch(const BatchPlace& place) {

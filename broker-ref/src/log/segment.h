@@ -113,7 +113,7 @@ class Segment {
   /// reader. `first` must fit.
   [[nodiscard]] Result<std::uint64_t> endWithBatch(const BatchPlace& first, std::uint64_t length);
   /// Returns [position, position + length) as a file range. If the file has no descriptor, reads the bytes into memory.
-  [[nodiscard]] Result<Part> range(std::uint64_t position, std::uint64_t length);
+  [[nodiscard]] Result<ChainPart> range(std::uint64_t position, std::uint64_t length);
   [[nodiscard]] Result<record::RecordBatchView> readBatch(const BatchPlace& place);
   /// Returns the first record at or after `timestamp` whose offset is at least `from`.
   [[nodiscard]] Result<std::optional<TimestampAndOffset>> findTimestamp(std::int64_t timestamp, std::int64_t from);

@@ -55,7 +55,7 @@ Error checkClientBatch(const BatchHeader& header, std::string_view name) {
 }
 
 /// Lists the records that violate the topic's rules, since validation stops at the first. A damaged batch has no list.
-std::vector<RecordError> collectRecordErrors(const RecordBatchView& batch, const record::BatchRules& rules,
+std::vector<RecordError> collectRecordErrors(const RecordBatchView& batch, const record::ValidationRules& rules,
                                              const record::ValidationResult& verdict, bool& isUnfinished) {
   std::vector<RecordError> errors;
   constexpr std::size_t kMaxListed = 1000;
@@ -82,7 +82,7 @@ std::vector<RecordError> collectRecordErrors(const RecordBatchView& batch, const
 }
 
 /// Sets the timestamp fields as the topic requires.
-void stampTimestamps(StampedBatch& batch, const record::BatchRules& rules, std::int64_t maxTimestamp) {
+void stampTimestamps(StampedBatch& batch, const record::ValidationRules& rules, std::int64_t maxTimestamp) {
   const bool appendTime = rules.timestampType == TimestampType::LogAppendTime;
   maxTimestamp = std::max(maxTimestamp, record::kNoTimestamp);  // as in Kafka, times before 1970 count as absent
   if (batch.header.timestampType() == rules.timestampType && batch.header.maxTimestamp == maxTimestamp) return;
@@ -136,7 +136,7 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
   if (options.origin != AppendOrigin::RaftLeader && (fromClient || !isMarker(header)))
     if (Error error = checkSize(batch, config, name)) return error;
   const std::uint64_t cleanable = config.compact ? maxRewrittenBytes(config.maxMessageBytes) : UINT64_MAX;
-  const record::BatchRules rules{
+  const record::ValidationRules rules{
       .requiresKey = config.compact && fromClient,
       .timestampType = header.isControl() ? TimestampType::CreateTime : config.messageTimestampType,
       .nowMillis = options.nowMillis,

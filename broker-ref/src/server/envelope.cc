@@ -11,9 +11,9 @@ namespace {
 
 /// A frame has several parts if the message has large fields of bytes. It never has file ranges here.
 [[nodiscard]] Buffer withoutSize(const BufferChain& frame) {
-  if (frame.list().size() == 1) return frame.buffer().slice(sizeof(std::int32_t));
+  if (frame.parts().size() == 1) return frame.buffer().slice(sizeof(std::int32_t));
   std::vector<std::byte> joined;
-  for (const Part& part : frame.list()) {
+  for (const ChainPart& part : frame.parts()) {
     const BytesView bytes = std::get<Buffer>(part);
     joined.insert(joined.end(), bytes.begin(), bytes.end());
   }

@@ -37,7 +37,7 @@ LogBatch logBatchOf(const record::BatchHeader& header) {
           .producerId = isInTransaction ? header.producerId : -1};
 }
 
-Part sliceOfPart(const Part& part, std::uint64_t from, std::uint64_t end) {
+ChainPart sliceOfPart(const ChainPart& part, std::uint64_t from, std::uint64_t end) {
   if (const auto* file = std::get_if<FileRange>(&part)) return FileRange{file->file, file->offset + from, end - from};
   return std::get<Buffer>(part).slice(from, end - from);
 }
@@ -48,7 +48,7 @@ bool hasAcquiredRecords(const LogBatch& batch, const std::vector<AcquiredRecords
 }
 
 /// Returns the batches in `all` that have acquired records. Neighbours share one part.
-BufferChain acquiredBatches(const Part& all, const std::vector<LogBatch>& batches,
+BufferChain acquiredBatches(const ChainPart& all, const std::vector<LogBatch>& batches,
                             const std::vector<AcquiredRecords>& acquired) {
   BufferChain parts;
   std::uint64_t from = 0;
@@ -132,7 +132,8 @@ std::int64_t SharePartitionDriver::availableBytes() {
   return read ? static_cast<std::int64_t>(read->records.size()) : INT32_MAX;  // the fetch then reports the error
 }
 
-Result<Part> SharePartitionDriver::read(OffsetRange wanted, const FetchBudget& budget, std::vector<LogBatch>& batches) {
+Result<ChainPart> SharePartitionDriver::read(OffsetRange wanted, const FetchBudget& budget,
+                                             std::vector<LogBatch>& batches) {
   const std::int64_t end = readableEnd();
   std::int64_t bytes = 0;
   const auto takes = [&](const record::BatchHeader& header) {
@@ -152,7 +153,7 @@ Status SharePartitionDriver::fetch(FetchBudget& budget, PartitionResponse& out) 
   const OffsetRange wanted = nextOffsets(budget.request.maxRecords);
   if (wanted.empty()) return {};
   std::vector<LogBatch> batches;
-  KLAMM_TRY_ASSIGN(const Part all, read(wanted, budget, batches));
+  KLAMM_TRY_ASSIGN(const ChainPart all, read(wanted, budget, batches));
   if (!batches.empty()) {
     if (settings_.readsCommitted) markAborted(replica()->log(), batches);
     out.acquiredRecords = core_->acquire(budget.request, batches, lockTime());

@@ -74,7 +74,7 @@ class SharePartitionDriver {
   [[nodiscard]] std::int64_t readableEnd() const;
   [[nodiscard]] OffsetRange nextOffsets(std::int64_t maxRecords);
   /// Reads the batches that have the wanted offsets, and lists them in `batches`.
-  [[nodiscard]] Result<Part> read(OffsetRange wanted, const FetchBudget& budget, std::vector<LogBatch>& batches);
+  [[nodiscard]] Result<ChainPart> read(OffsetRange wanted, const FetchBudget& budget, std::vector<LogBatch>& batches);
   void expireLocks();
   void writeDeadLetters();
   /// Sends the next request to the share coordinator, if one is due.

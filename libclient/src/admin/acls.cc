@@ -112,11 +112,11 @@ Error checkCreation(const AclBinding& acl) {
 
 /// Expects each key, and leaves the distinct valid ones in `keys`.
 template <class Key, class T>
-void expectValid(std::vector<Key>& keys, Error (*check)(const Key&), Gather<Key, T>& gather) {
-  gather.expectDistinct(keys);
+void expectValid(std::vector<Key>& keys, Error (*check)(const Key&), ResultCollector<Key, T>& collector) {
+  collector.expectDistinct(keys);
   std::erase_if(keys, [&](const Key& key) {
     const Error error = check(key);
-    if (error) gather.fail(key, error);
+    if (error) collector.fail(key, error);
     return static_cast<bool>(error);
   });
 }
@@ -136,8 +136,8 @@ Result<std::vector<AclBinding>> deletedAcls(const DeleteAclsResponse::DeleteAcls
 
 void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& options,
                               OutcomesCallback<AclBinding, Nothing> done) {
-  auto gather = std::make_shared<Gather<AclBinding, Nothing>>(std::move(done));
-  expectValid(acls, checkCreation, *gather);
+  auto collector = std::make_shared<ResultCollector<AclBinding, Nothing>>(std::move(done));
+  expectValid(acls, checkCreation, *collector);
   if (acls.empty()) return;
   CreateAclsRequest request;
   for (const auto& [pattern, entry] : acls)
@@ -151,13 +151,13 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
   auto spec = specOf<CreateAclsRequest>("creating ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<CreateAclsRequest> { return request; };
   spec.retriableError = [](const CreateAclsResponse& response) { return wrongController(response.results); };
-  spec.done = [gather, acls = std::move(acls)](Result<CreateAclsResponse> response) {
+  spec.done = [collector, acls = std::move(acls)](Result<CreateAclsResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     for (std::size_t i = 0; i < std::min(acls.size(), response->results.size()); ++i)
-      gather->fail(acls[i], errorOf(response->results[i].errorCode, response->results[i].errorMessage));
+      collector->fail(acls[i], errorOf(response->results[i].errorCode, response->results[i].errorMessage));
   };
   RoutedCall<CreateAclsRequest>::start(router_, std::move(spec));
 }
@@ -192,8 +192,8 @@ void NetworkAdmin::describeAcls(AclBindingFilter filter, const AdminOptions& opt
 
 void NetworkAdmin::deleteAcls(std::vector<AclBindingFilter> filters, const AdminOptions& options,
                               OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) {
-  auto gather = std::make_shared<Gather<AclBindingFilter, std::vector<AclBinding>>>(std::move(done));
-  expectValid(filters, checkFilter, *gather);
+  auto collector = std::make_shared<ResultCollector<AclBindingFilter, std::vector<AclBinding>>>(std::move(done));
+  expectValid(filters, checkFilter, *collector);
   if (filters.empty()) return;
   DeleteAclsRequest request;
   for (const AclBindingFilter& filter : filters)
@@ -201,16 +201,16 @@ void NetworkAdmin::deleteAcls(std::vector<AclBindingFilter> filters, const Admin
   auto spec = specOf<DeleteAclsRequest>("deleting ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DeleteAclsRequest> { return request; };
   spec.retriableError = [](const DeleteAclsResponse& response) { return wrongController(response.filterResults); };
-  spec.done = [gather, filters = std::move(filters)](Result<DeleteAclsResponse> response) {
+  spec.done = [collector, filters = std::move(filters)](Result<DeleteAclsResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     for (std::size_t i = 0; i < std::min(filters.size(), response->filterResults.size()); ++i) {
       if (auto acls = deletedAcls(response->filterResults[i]))
-        gather->set(filters[i], *std::move(acls));
+        collector->set(filters[i], *std::move(acls));
       else
-        gather->fail(filters[i], acls.error());
+        collector->fail(filters[i], acls.error());
     }
   };
   RoutedCall<DeleteAclsRequest>::start(router_, std::move(spec));

@@ -114,7 +114,7 @@ ConfigEntry entryOf(const DescribeConfigsResponse::DescribeConfigsResourceResult
   return entry;
 }
 
-using ConfigGather = Gather<ConfigResource, std::vector<ConfigEntry>>;
+using ConfigCollector = ResultCollector<ConfigResource, std::vector<ConfigEntry>>;
 
 DescribeConfigsRequest describeConfigsRequest(const std::vector<ConfigResource>& resources,
                                               const DescribeConfigsOptions& options, std::int16_t version) {
@@ -131,21 +131,21 @@ DescribeConfigsRequest describeConfigsRequest(const std::vector<ConfigResource>&
   return request;
 }
 
-void takeConfigs(ConfigGather& gather, const std::vector<ConfigResource>& requested,
+void takeConfigs(ConfigCollector& collector, const std::vector<ConfigResource>& requested,
                  Result<DescribeConfigsResponse> response) {
   if (!response) {
-    for (const ConfigResource& resource : requested) gather.fail(resource, response.error());
+    for (const ConfigResource& resource : requested) collector.fail(resource, response.error());
     return;
   }
   for (const auto& result : response->results) {
     const ConfigResource resource{static_cast<ConfigResource::Type>(result.resourceType), result.resourceName};
     if (Error error = errorOf(result.errorCode, result.errorMessage)) {
-      gather.fail(resource, std::move(error));
+      collector.fail(resource, std::move(error));
       continue;
     }
     std::vector<ConfigEntry> entries;
     for (const auto& config : result.configs) entries.push_back(entryOf(config));
-    gather.set(resource, std::move(entries));
+    collector.set(resource, std::move(entries));
   }
 }
 
@@ -234,22 +234,22 @@ void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, con
 
 void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const DescribeConfigsOptions& options,
                                    OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) {
-  auto gather = std::make_shared<ConfigGather>(std::move(done));
-  gather->expectDistinct(resources);
+  auto collector = std::make_shared<ConfigCollector>(std::move(done));
+  collector->expectDistinct(resources);
   std::map<NodeId, std::vector<ConfigResource>> byNode;
   for (const ConfigResource& resource : resources) {
     if (const auto node = nodeForResource(resource))
       byNode[*node].push_back(resource);
     else
-      gather->fail(resource, badBrokerId(resource));
+      collector->fail(resource, badBrokerId(resource));
   }
   for (auto& [node, requested] : byNode) {
     auto spec = specOf<DescribeConfigsRequest>("describing configs", routeTo(node).orAddress(options.address), options);
     spec.build = [requested = requested, options](std::int16_t version) -> Result<DescribeConfigsRequest> {
       return describeConfigsRequest(requested, options, version);
     };
-    spec.done = [gather, requested = std::move(requested)](Result<DescribeConfigsResponse> response) {
-      takeConfigs(*gather, requested, std::move(response));
+    spec.done = [collector, requested = std::move(requested)](Result<DescribeConfigsResponse> response) {
+      takeConfigs(*collector, requested, std::move(response));
     };
     RoutedCall<DescribeConfigsRequest>::start(router_, std::move(spec));
   }
@@ -259,30 +259,30 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
                                            const AlterOptions& options,
                                            OutcomesCallback<ConfigResource, Nothing> done) {
   using Request = IncrementalAlterConfigsRequest;
-  auto gather = std::make_shared<Gather<ConfigResource, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<ConfigResource, Nothing>>(std::move(done));
   std::map<NodeId, Request> requests;
   for (const auto& [resource, operations] : changes) {
-    gather->expect(resource);
+    collector->expect(resource);
     // A broker validates changes to its own configuration. With bootstrap.controllers, the changes go to the active
     // controller instead.
     const bool viaController = client_->settings().toControllers && resource.type == ConfigResource::Type::Broker;
     if (const auto node = nodeForResource(resource))
       addChanges(requests[viaController ? client::kAnyNode : *node], resource, operations);
     else
-      gather->fail(resource, badBrokerId(resource));
+      collector->fail(resource, badBrokerId(resource));
   }
   for (auto& [node, request] : requests) {
     request.validateOnly = options.validateOnly;
     auto spec = specOf<Request>("altering configs", routeTo(node), options);
     spec.build = [built = request](std::int16_t) -> Result<Request> { return built; };
     spec.retriableError = [](const auto& response) { return wrongController(response.responses); };
-    spec.done = [gather, requested = std::move(request.resources)](Result<Request::Response> response) {
+    spec.done = [collector, requested = std::move(request.resources)](Result<Request::Response> response) {
       if (!response) {
-        for (const auto& entry : requested) gather->fail(resourceOf(entry), response.error());
+        for (const auto& entry : requested) collector->fail(resourceOf(entry), response.error());
         return;
       }
       for (const auto& result : response->responses)
-        gather->fail(resourceOf(result), errorOf(result.errorCode, result.errorMessage));
+        collector->fail(resourceOf(result), errorOf(result.errorCode, result.errorMessage));
     };
     RoutedCall<Request>::start(router_, std::move(spec));
   }

@@ -17,7 +17,7 @@ using protocol::DescribeTopicPartitionsResponse;
 using protocol::MetadataRequest;
 using protocol::MetadataResponse;
 using Nodes = std::map<NodeId, Node>;
-using DescriptionGather = Gather<std::string, TopicDescription>;
+using DescriptionCollector = ResultCollector<std::string, TopicDescription>;
 
 constexpr std::int32_t kPartitionsPerPage = 2000;
 /// The first Metadata version that supports lookup by topic id. v10 and v11 have the field but respond incorrectly.
@@ -78,20 +78,20 @@ Nodes nodesIn(const MetadataResponse& response) {
 /// Describes the topics in `request` with one Metadata request. `keyOf` returns the key of a topic in the response.
 template <class KeyOf>
 void describeByMetadata(Router& router, CallSpec<MetadataRequest> spec, MetadataRequest request,
-                        std::shared_ptr<DescriptionGather> gather, KeyOf keyOf) {
+                        std::shared_ptr<DescriptionCollector> collector, KeyOf keyOf) {
   request.allowAutoTopicCreation = false;
   spec.build = [request = std::move(request)](std::int16_t) -> Result<MetadataRequest> { return request; };
-  spec.done = [gather = std::move(gather), keyOf](Result<MetadataResponse> response) {
+  spec.done = [collector = std::move(collector), keyOf](Result<MetadataResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     const Nodes nodes = nodesIn(*response);
     for (const auto& topic : response->topics) {
       if (topic.errorCode != ErrorCode::None)
-        gather->fail(keyOf(topic), topic.errorCode);
+        collector->fail(keyOf(topic), topic.errorCode);
       else
-        gather->set(keyOf(topic), descriptionOf(nodes, topic));
+        collector->set(keyOf(topic), descriptionOf(nodes, topic));
     }
   };
   RoutedCall<MetadataRequest>::start(router, std::move(spec));
@@ -102,8 +102,9 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
  public:
   using Spec = CallSpec<DescribeTopicPartitionsRequest>;
 
-  PagedDescription(Router& router, Spec spec, std::vector<std::string> names, std::shared_ptr<DescriptionGather> gather)
-      : router_(router), spec_(std::move(spec)), names_(std::move(names)), gather_(std::move(gather)) {
+  PagedDescription(Router& router, Spec spec, std::vector<std::string> names,
+                   std::shared_ptr<DescriptionCollector> collector)
+      : router_(router), spec_(std::move(spec)), names_(std::move(names)), collector_(std::move(collector)) {
     // Sort as the broker does, because the paging cursor names the first remaining topic.
     std::sort(names_.begin(), names_.end());
   }
@@ -113,7 +114,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     fetchBrokers(router_, spec_.name, spec_.route, spec_.deadline,
                  [self = shared_from_this()](Result<std::vector<Node>> brokers) {
                    if (!brokers) {
-                     self->gather_->failRest(brokers.error());
+                     self->collector_->failRest(brokers.error());
                      return;
                    }
                    for (const Node& broker : *brokers) self->nodes_[broker.id] = broker;
@@ -173,14 +174,14 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
   void publish() {
     for (auto& [name, topic] : topics_) {
       if (topic.error)
-        gather_->fail(name, std::move(topic.error));
+        collector_->fail(name, std::move(topic.error));
       else
-        gather_->set(name, std::move(topic.value));
+        collector_->set(name, std::move(topic.value));
     }
   }
   void failed(const Error& error) {
     if (error.code() != ErrorCode::UnsupportedVersion) {
-      gather_->failRest(error);
+      collector_->failRest(error);
       return;
     }
     MetadataRequest request;
@@ -190,13 +191,13 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     const std::int16_t minVersion = protocol::versions::metadata_request::kAllowAutoTopicCreation.first;
     describeByMetadata(router_,
                        {.name = spec_.name, .route = spec_.route, .deadline = spec_.deadline, .minVersion = minVersion},
-                       std::move(request), gather_, [](const auto& topic) { return topic.name.value_or(""); });
+                       std::move(request), collector_, [](const auto& topic) { return topic.name.value_or(""); });
   }
 
   Router& router_;
   Spec spec_;
   std::vector<std::string> names_;
-  std::shared_ptr<DescriptionGather> gather_;
+  std::shared_ptr<DescriptionCollector> collector_;
   Nodes nodes_;
   Outcomes<std::string, TopicDescription> topics_;
 };
@@ -205,21 +206,21 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
 
 void NetworkAdmin::describeTopics(std::vector<std::string> names, const DescribeOptions& options,
                                   OutcomesCallback<std::string, TopicDescription> done) {
-  auto gather = std::make_shared<DescriptionGather>(std::move(done));
-  refuseEmptyNames(names, std::identity(), *gather);
-  gather->expectDistinct(names);
+  auto collector = std::make_shared<DescriptionCollector>(std::move(done));
+  refuseEmptyNames(names, std::identity(), *collector);
+  collector->expectDistinct(names);
   if (names.empty()) return;
   auto spec =
       specOf<DescribeTopicPartitionsRequest>("describing topics", Route::anyNode().orAddress(options.address), options);
-  std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(gather))->start();
+  std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(collector))->start();
 }
 
 void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const DescribeOptions& options,
                                       OutcomesCallback<std::string, TopicDescription> done) {
-  auto gather = std::make_shared<DescriptionGather>(std::move(done));
+  auto collector = std::make_shared<DescriptionCollector>(std::move(done));
   MetadataRequest request;
   auto& topics = request.topics.emplace();
-  for (const Uuid& id : expectTopicIds(std::move(ids), *gather)) {
+  for (const Uuid& id : expectTopicIds(std::move(ids), *collector)) {
     auto& topic = topics.emplace_back();
     topic.topicId = id;
     topic.name.reset();
@@ -227,7 +228,7 @@ void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const Descri
   if (topics.empty()) return;
   auto spec = specOf<MetadataRequest>("describing topics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = kMetadataById;
-  describeByMetadata(router_, std::move(spec), std::move(request), std::move(gather),
+  describeByMetadata(router_, std::move(spec), std::move(request), std::move(collector),
                      [](const auto& topic) { return topic.topicId.toString(); });
 }
 

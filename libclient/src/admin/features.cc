@@ -63,11 +63,11 @@ void NetworkAdmin::describeFeatures(const DescribeNodeOptions& options, OutcomeC
 
 void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, const AlterOptions& options,
                                   TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
-  for (const auto& [feature, update] : updates) gather->expect(feature);
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
+  for (const auto& [feature, update] : updates) collector->expect(feature);
   for (const auto& [feature, update] : updates) {
     if (const Error error = errorIn(feature, update)) {
-      gather->failRest(error);  // all or none
+      collector->failRest(error);  // all or none
       return;
     }
   }
@@ -85,19 +85,19 @@ void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, 
   spec.retriableError = [](const UpdateFeaturesResponse& response) {
     return response.errorCode == ErrorCode::NotController ? Error(response.errorCode) : Error();
   };
-  spec.done = [gather](Result<UpdateFeaturesResponse> response) {
+  spec.done = [collector](Result<UpdateFeaturesResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     // Since v2 there are no per-feature results, so the top-level error applies to all.
     const Error error = errorOf(response->errorCode, response->errorMessage);
     if (error || response->results.empty()) {
-      gather->failRest(error);
+      collector->failRest(error);
       return;
     }
     for (const auto& result : response->results)
-      gather->fail(result.feature, errorOf(result.errorCode, result.errorMessage));
+      collector->fail(result.feature, errorOf(result.errorCode, result.errorMessage));
   };
   RoutedCall<UpdateFeaturesRequest>::start(router_, std::move(spec));
 }

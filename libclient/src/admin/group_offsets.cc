@@ -16,10 +16,10 @@ using protocol::OffsetDeleteRequest;
 using protocol::OffsetFetchRequest;
 using protocol::OffsetFetchResponse;
 
-using ByTopic = std::map<std::string, std::vector<std::int32_t>>;
+using PartitionsByTopic = std::map<std::string, std::vector<std::int32_t>>;
 
-ByTopic byTopic(const TopicPartitions& partitions) {
-  ByTopic topics;
+PartitionsByTopic byTopic(const TopicPartitions& partitions) {
+  PartitionsByTopic topics;
   for (const TopicPartition& one : partitions) {
     auto& indexes = topics[one.topic];
     if (std::find(indexes.begin(), indexes.end(), one.partition) == indexes.end()) indexes.push_back(one.partition);
@@ -91,8 +91,8 @@ Error offsetsIn(const OffsetFetchResponse& response, OffsetMap& offsets) {
 void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
                                             const ListGroupOffsetsOptions& options,
                                             OutcomesCallback<std::string, OffsetMap> done) {
-  auto gather = std::make_shared<Gather<std::string, OffsetMap>>(std::move(done));
-  for (const auto& [group, partitions] : groups) gather->expect(group);
+  auto collector = std::make_shared<ResultCollector<std::string, OffsetMap>>(std::move(done));
+  for (const auto& [group, partitions] : groups) collector->expect(group);
   for (const auto& [group, partitions] : groups) {
     auto spec = specOf<OffsetFetchRequest>("listing consumer group offsets",
                                            Route::coordinatorOf(group).orAddress(options.address), options);
@@ -107,13 +107,13 @@ void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<
       const Error error = offsetsIn(response, ignored);
       return errorIfRetriable(protocol::ApiKey::OffsetFetch, error.code());
     };
-    spec.done = [group = group, gather](Result<OffsetFetchResponse> response) {
+    spec.done = [group = group, collector](Result<OffsetFetchResponse> response) {
       OffsetMap offsets;
       Error error = response ? offsetsIn(*response, offsets) : response.error();
       if (error)
-        gather->fail(group, std::move(error));
+        collector->fail(group, std::move(error));
       else
-        gather->set(group, std::move(offsets));
+        collector->set(group, std::move(offsets));
     };
     RoutedCall<OffsetFetchRequest>::start(router_, std::move(spec));
   }
@@ -122,8 +122,8 @@ void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<
 void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions partitions,
                                               const AdminOptions& options,
                                               OutcomesCallback<TopicPartition, Nothing> done) {
-  auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
-  for (const TopicPartition& one : partitions) gather->expect(one);
+  auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
+  for (const TopicPartition& one : partitions) collector->expect(one);
   auto spec = specOf<OffsetDeleteRequest>("deleting consumer group offsets", Route::coordinatorOf(group), options);
   spec.build = [group, topics = byTopic(partitions)](std::int16_t) -> Result<OffsetDeleteRequest> {
     OffsetDeleteRequest request;
@@ -138,17 +138,17 @@ void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions
   spec.retriableError = [](const auto& response) {
     return errorIfRetriable(protocol::ApiKey::OffsetDelete, response.errorCode);
   };
-  spec.done = [gather](Result<protocol::OffsetDeleteResponse> response) {
+  spec.done = [collector](Result<protocol::OffsetDeleteResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     if (response->errorCode != ErrorCode::None) {
-      gather->failRest(response->errorCode);
+      collector->failRest(response->errorCode);
       return;
     }
     for (const auto& topic : response->topics) {
-      for (const auto& one : topic.partitions) gather->fail({topic.name, one.partitionIndex}, one.errorCode);
+      for (const auto& one : topic.partitions) collector->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
   };
   RoutedCall<OffsetDeleteRequest>::start(router_, std::move(spec));
@@ -156,12 +156,12 @@ void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions
 
 void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
                                              OutcomesCallback<TopicPartition, Nothing> done) {
-  auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   if (offsets.empty()) return;
-  for (const auto& [partition, committed] : offsets) gather->expect(partition);
+  for (const auto& [partition, committed] : offsets) collector->expect(partition);
   const auto isNegative = [](const auto& one) { return one.second.offset < 0; };
   if (std::any_of(offsets.begin(), offsets.end(), isNegative)) {  // a broker would read -1 as "no offset"
-    gather->failRest(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
+    collector->failRest(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
     return;
   }
   OffsetCommitRequest request;
@@ -193,13 +193,13 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
     }
     return Error();
   };
-  spec.done = [gather](Result<protocol::OffsetCommitResponse> response) {
+  spec.done = [collector](Result<protocol::OffsetCommitResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     for (const auto& topic : response->topics) {
-      for (const auto& one : topic.partitions) gather->fail({topic.name, one.partitionIndex}, one.errorCode);
+      for (const auto& one : topic.partitions) collector->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
   };
   RoutedCall<OffsetCommitRequest>::start(router_, std::move(spec));

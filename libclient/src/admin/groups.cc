@@ -194,12 +194,12 @@ void describeEitherType(Router& router, const GroupCall& call, Done<ConsumerGrou
 
 /// Returns a callback that makes its argument the outcome of `id`.
 template <class T>
-Done<T> into(std::shared_ptr<Gather<std::string, T>> gather, std::string id) {
-  return [gather = std::move(gather), id = std::move(id)](Result<T> result) {
+Done<T> into(std::shared_ptr<ResultCollector<std::string, T>> collector, std::string id) {
+  return [collector = std::move(collector), id = std::move(id)](Result<T> result) {
     if (result)
-      gather->set(id, *std::move(result));
+      collector->set(id, *std::move(result));
     else
-      gather->fail(id, result.error());
+      collector->fail(id, result.error());
   };
 }
 
@@ -221,11 +221,11 @@ const std::string& memberNameOf(const Member& member) {
 /// Removes the members, and reports an outcome for each under its memberNameOf().
 void removeMembers(Router& router, const GroupCall& call, const std::vector<MemberDescription>& members,
                    const std::string& reason, OutcomesCallback<std::string, Nothing> done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   LeaveGroupRequest request;
   request.groupId = call.group;
   for (const MemberDescription& member : members) {
-    if (!gather->expect(memberNameOf(member))) continue;
+    if (!collector->expect(memberNameOf(member))) continue;
     auto& entry = request.members.emplace_back();
     if (!member.groupInstanceId) entry.memberId = member.memberId;  // a static member's id changes when it restarts
     entry.groupInstanceId = member.groupInstanceId;
@@ -235,19 +235,19 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
   auto spec = call.step(std::move(request));
   spec.minVersion = 3;  // the first with a list of members
   spec.retriableError = [](const auto& response) { return errorIfRetriable(ApiKey::LeaveGroup, response.errorCode); };
-  spec.done = [gather](Result<LeaveGroupResponse> response) {
+  spec.done = [collector](Result<LeaveGroupResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     if (response->errorCode != ErrorCode::None) {
-      gather->failRest(response->errorCode);
+      collector->failRest(response->errorCode);
       return;
     }
     for (const auto& member : response->members) {
       const Error error(member.errorCode);
-      gather->fail(memberNameOf(member),
-                   error ? client::errorAbout(error, "member '" + memberNameOf(member) + "'") : error);
+      collector->fail(memberNameOf(member),
+                      error ? client::errorAbout(error, "member '" + memberNameOf(member) + "'") : error);
     }
   };
   RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));
@@ -255,8 +255,8 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
 
 void deleteGroups(Router& router, const std::string& name, std::vector<std::string> groups, TimePoint deadline,
                   OutcomesCallback<std::string, Nothing> done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
-  gather->expectDistinct(groups);
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
+  collector->expectDistinct(groups);
   for (const std::string& id : groups) {
     protocol::DeleteGroupsRequest request;
     request.groupsNames = {id};
@@ -265,13 +265,13 @@ void deleteGroups(Router& router, const std::string& name, std::vector<std::stri
       return response.results.empty() ? Error()
                                       : errorIfRetriable(ApiKey::DeleteGroups, response.results.front().errorCode);
     };
-    spec.done = [id, gather](Result<protocol::DeleteGroupsResponse> response) {
+    spec.done = [id, collector](Result<protocol::DeleteGroupsResponse> response) {
       if (!response) {
-        gather->fail(id, response.error());
+        collector->fail(id, response.error());
         return;
       }
       for (const auto& result : response->results)
-        gather->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
+        collector->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
     };
     RoutedCall<protocol::DeleteGroupsRequest>::start(router, std::move(spec));
   }
@@ -281,22 +281,22 @@ void deleteGroups(Router& router, const std::string& name, std::vector<std::stri
 constexpr const char* kOnlyOldType = "classic";
 
 /// Only brokers with v5 get the filters, because v4 minds the case of a state. So we always filter the response too.
-bool chosen(const std::vector<std::string>& wanted, const std::string& actual) {
+bool matchesFilter(const std::vector<std::string>& wanted, const std::string& actual) {
   return wanted.empty() || std::any_of(wanted.begin(), wanted.end(),
                                        [&](const std::string& one) { return lowerCase(one) == lowerCase(actual); });
 }
 
 /// Collects the groups from all brokers. One failure fails the call, because a partial list would look complete.
-class GroupList {
+class GroupListCollector {
  public:
-  explicit GroupList(OutcomeCallback<std::vector<GroupListing>> done) : done_(std::move(done)) {}
-  ~GroupList() {
+  explicit GroupListCollector(OutcomeCallback<std::vector<GroupListing>> done) : done_(std::move(done)) {}
+  ~GroupListCollector() {
     std::vector<GroupListing> list;
     for (auto& [id, group] : groups_) list.push_back(std::move(group));
     done_({error_, error_ ? std::vector<GroupListing>() : std::move(list)});
   }
-  GroupList(const GroupList&) = delete;
-  GroupList& operator=(const GroupList&) = delete;
+  GroupListCollector(const GroupListCollector&) = delete;
+  GroupListCollector& operator=(const GroupListCollector&) = delete;
 
   void fail(const Error& error) {
     if (!error_) error_ = error;
@@ -307,8 +307,8 @@ class GroupList {
       return;
     }
     for (const auto& from : response.groups) {
-      if (!chosen(options.groupStates, from.groupState)) continue;
-      if (!chosen(options.groupTypes, from.groupType.empty() ? kOnlyOldType : from.groupType)) continue;
+      if (!matchesFilter(options.groupStates, from.groupState)) continue;
+      if (!matchesFilter(options.groupTypes, from.groupType.empty() ? kOnlyOldType : from.groupType)) continue;
       std::string type = from.groupType;  // brokers send it in lower case
       if (!type.empty()) type.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(type.front())));
       groups_[from.groupId] = {
@@ -325,7 +325,7 @@ class GroupList {
 }  // namespace
 
 void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
-  auto list = std::make_shared<GroupList>(std::move(done));
+  auto list = std::make_shared<GroupListCollector>(std::move(done));
   const TimePoint deadline = deadlineOf(options);
   routeToAll(router_, "listing groups", options.address, deadline,
              [this, options, deadline, list](const auto& brokers) {
@@ -337,7 +337,7 @@ void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<
                    if (protocol::versions::list_groups_request::kTypesFilter.contains(version)) {
                      request.statesFilter = options.groupStates;
                      request.typesFilter = options.groupTypes;
-                   } else if (!chosen(options.groupTypes, kOnlyOldType)) {
+                   } else if (!matchesFilter(options.groupTypes, kOnlyOldType)) {
                      return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by type");
                    } else if (!options.groupStates.empty() &&
                               !protocol::versions::list_groups_request::kStatesFilter.contains(version)) {
@@ -361,39 +361,39 @@ void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<
 
 void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions& options,
                                           OutcomesCallback<std::string, ConsumerGroupDescription> done) {
-  auto gather = std::make_shared<Gather<std::string, ConsumerGroupDescription>>(std::move(done));
-  gather->expectDistinct(groups);
+  auto collector = std::make_shared<ResultCollector<std::string, ConsumerGroupDescription>>(std::move(done));
+  collector->expectDistinct(groups);
   for (const std::string& id : groups)
     describeEitherType(router_,
                        {.name = "describing consumer groups",
                         .group = id,
                         .deadline = deadlineOf(options),
                         .address = options.address},
-                       into(gather, id));
+                       into(collector, id));
 }
 
 void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
                                          OutcomesCallback<std::string, ClassicGroupDescription> done) {
-  auto gather = std::make_shared<Gather<std::string, ClassicGroupDescription>>(std::move(done));
-  gather->expectDistinct(groups);
+  auto collector = std::make_shared<ResultCollector<std::string, ClassicGroupDescription>>(std::move(done));
+  collector->expectDistinct(groups);
   for (const std::string& id : groups)
     describeClassic(
         router_,
         {.name = "describing classic groups", .group = id, .deadline = deadlineOf(options), .address = options.address},
-        into(gather, id));
+        into(collector, id));
 }
 
 void NetworkAdmin::describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
                                        OutcomesCallback<std::string, ShareGroupDescription> done) {
-  auto gather = std::make_shared<Gather<std::string, ShareGroupDescription>>(std::move(done));
-  gather->expectDistinct(groups);
+  auto collector = std::make_shared<ResultCollector<std::string, ShareGroupDescription>>(std::move(done));
+  collector->expectDistinct(groups);
   for (const std::string& id : groups) {
     protocol::ShareGroupDescribeRequest request;
     request.groupIds = {id};
     describeWith(
         router_,
         {.name = "describing share groups", .group = id, .deadline = deadlineOf(options), .address = options.address},
-        std::move(request), into(gather, id));
+        std::move(request), into(collector, id));
   }
 }
 

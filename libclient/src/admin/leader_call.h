@@ -41,23 +41,23 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
 
   static void start(Router& router, Spec spec, OutcomesCallback<TopicPartition, T> done) {
     if (spec.partitions.empty()) return done({});
-    auto gather = std::make_shared<Gather<TopicPartition, T>>(std::move(done));
-    for (const TopicPartition& partition : spec.partitions) gather->expect(partition);
+    auto collector = std::make_shared<ResultCollector<TopicPartition, T>>(std::move(done));
+    for (const TopicPartition& partition : spec.partitions) collector->expect(partition);
     const client::ClientSettings& settings = router.client().settings();
     const RetryPolicy policy(spec.deadline, {settings.retryBackoff, settings.retryBackoffMax}, settings.retries);
-    const auto call =
-        std::make_shared<LeaderCall>(router, std::make_shared<const Spec>(std::move(spec)), policy, std::move(gather));
+    const auto call = std::make_shared<LeaderCall>(router, std::make_shared<const Spec>(std::move(spec)), policy,
+                                                   std::move(collector));
     call->pending_ = call->spec_->partitions;
     call->findLeaders();
   }
   LeaderCall(Router& router, std::shared_ptr<const Spec> spec, RetryPolicy policy,
-             std::shared_ptr<Gather<TopicPartition, T>> gather)
-      : router_(router), spec_(std::move(spec)), policy_(policy), gather_(std::move(gather)) {}
+             std::shared_ptr<ResultCollector<TopicPartition, T>> collector)
+      : router_(router), spec_(std::move(spec)), policy_(policy), collector_(std::move(collector)) {}
 
   void retry() override { findLeaders(); }
   void giveUp(const Error& error) override {
-    for (const TopicPartition& partition : pending_) gather_->fail(partition, error);
-    gather_.reset();
+    for (const TopicPartition& partition : pending_) collector_->fail(partition, error);
+    collector_.reset();
   }
 
  private:
@@ -107,12 +107,12 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
       }
     }
     for (const auto& [leader, partitions] : byLeader) {
-      const auto call = std::make_shared<LeaderCall>(router_, spec_, policy_, gather_);
+      const auto call = std::make_shared<LeaderCall>(router_, spec_, policy_, collector_);
       call->failingSince_ = failingSince_;
       for (const TopicPartition& partition : partitions) call->pending_.insert(pending_.extract(partition));
       call->send(leader, partitions);
     }
-    if (pending_.empty() && !byLeader.empty()) return gather_.reset();
+    if (pending_.empty() && !byLeader.empty()) return collector_.reset();
     wasSent_ = true;  // the lookup
     endRound();
   }
@@ -126,7 +126,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
       if (isFinal)
         finish(*at, {error});
       else
-        settle(*at, {error});
+        applyOutcome(*at, {error});
     }
   }
   void send(NodeId leader, const TopicPartitions& partitions) {
@@ -149,14 +149,14 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   }
   void onResponse(const TopicPartitions& requested, const Result<Response>& response) {
     if (response) {
-      for (auto& [partition, outcome] : spec_->read(*response)) settle(partition, std::move(outcome));
+      for (auto& [partition, outcome] : spec_->read(*response)) applyOutcome(partition, std::move(outcome));
     } else {
-      for (const TopicPartition& partition : requested) settle(partition, {response.error()});
+      for (const TopicPartition& partition : requested) applyOutcome(partition, {response.error()});
     }
     endRound();
   }
   /// Records a partition's outcome, unless it is a transient error.
-  void settle(const TopicPartition& partition, Outcome<T> outcome) {
+  void applyOutcome(const TopicPartition& partition, Outcome<T> outcome) {
     if (!pending_.contains(partition)) return;
     const bool isWrongReplica = spec_->replica && outcome.error.code() == ErrorCode::NotLeaderOrFollower;
     if (outcome.error.retriable() && !isWrongReplica && spec_->address.empty())
@@ -166,14 +166,14 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   }
   void finish(const TopicPartition& partition, Outcome<T> outcome) {
     if (outcome.error)
-      gather_->fail(partition, std::move(outcome.error));
+      collector_->fail(partition, std::move(outcome.error));
     else
-      gather_->set(partition, std::move(outcome.value));
+      collector_->set(partition, std::move(outcome.value));
     pending_.erase(pending_.find(partition));
   }
   void endRound() {
     if (pending_.empty()) router_.report(spec_->name, client::kAnyNode, {}, failingSince_);
-    if (pending_.empty() || !spec_->address.empty()) return gather_.reset();
+    if (pending_.empty() || !spec_->address.empty()) return collector_.reset();
     // A partition that is missing from the responses may not be fully created yet.
     for (const TopicPartition& partition : pending_)
       if (Error& error = lastErrors_[partition]; !error)
@@ -183,16 +183,16 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     if (const auto next = policy_.nextAttempt(lastErrors_[*pending_.begin()], now, systemRandom(), wasSent_))
       return router_.scheduleRetry(*next, this->shared_from_this());
     for (const TopicPartition& partition : pending_)
-      gather_->fail(partition, policy_.finalError(spec_->name, lastErrors_[partition]));
-    gather_.reset();
+      collector_->fail(partition, policy_.finalError(spec_->name, lastErrors_[partition]));
+    collector_.reset();
   }
 
   Router& router_;
   std::shared_ptr<const Spec> spec_;
   std::set<TopicPartition> pending_;
   RetryPolicy policy_;
-  bool wasSent_ = false;                               ///< the request of this round
-  std::shared_ptr<Gather<TopicPartition, T>> gather_;  ///< reports once the last call has released it
+  bool wasSent_ = false;                                           ///< the request of this round
+  std::shared_ptr<ResultCollector<TopicPartition, T>> collector_;  ///< reports once the last call has released it
   std::optional<TimePoint> failingSince_;
   std::map<TopicPartition, Error> lastErrors_;  ///< all transient
 };

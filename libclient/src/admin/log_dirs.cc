@@ -17,10 +17,10 @@ using Replicas = std::set<TopicPartitionReplica>;
 /// Registers `key` as awaiting a response. If the broker id is negative, fails the key and returns false, because the
 /// network client reserves negative ids.
 template <class Key, class T>
-bool expectFrom(NodeId broker, const Key& key, Gather<Key, T>& gather) {
-  gather.expect(key);
+bool expectFrom(NodeId broker, const Key& key, ResultCollector<Key, T>& collector) {
+  collector.expect(key);
   if (broker < 0)
-    gather.fail(key, Error(ErrorCode::IllegalArgument, "broker id " + std::to_string(broker) + " is negative"));
+    collector.fail(key, Error(ErrorCode::IllegalArgument, "broker id " + std::to_string(broker) + " is negative"));
   return broker >= 0;
 }
 
@@ -58,11 +58,11 @@ Result<ReplicaLogDirInfo> locate(const TopicPartitionReplica& replica, const Res
 }
 
 template <class Key, class T>
-void setResult(Gather<Key, T>& gather, const Key& key, Result<T> result) {
+void setResult(ResultCollector<Key, T>& collector, const Key& key, Result<T> result) {
   if (result)
-    gather.set(key, *std::move(result));
+    collector.set(key, *std::move(result));
   else
-    gather.fail(key, result.error());
+    collector.fail(key, result.error());
 }
 
 DescribeRequest describeRequest(const Replicas& replicas) {
@@ -92,10 +92,10 @@ AlterRequest alterRequest(const Replicas& replicas, const std::map<TopicPartitio
 
 void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const AdminOptions& options,
                                    OutcomesCallback<std::int32_t, LogDirs> done) {
-  auto gather = std::make_shared<Gather<std::int32_t, LogDirs>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<std::int32_t, LogDirs>>(std::move(done));
   std::set<NodeId> valid;
   for (const NodeId broker : brokers)
-    if (expectFrom(broker, broker, *gather)) valid.insert(broker);
+    if (expectFrom(broker, broker, *collector)) valid.insert(broker);
   for (const NodeId broker : valid) {
     auto spec = specOf<DescribeRequest>("describing log directories", Route::to(broker), options);
     spec.build = [](std::int16_t) -> Result<DescribeRequest> {
@@ -103,8 +103,8 @@ void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const Admi
       request.topics.reset();
       return request;
     };
-    spec.done = [gather, broker](Result<DescribeRequest::Response> response) {
-      setResult(*gather, broker, logDirsOf(response));
+    spec.done = [collector, broker](Result<DescribeRequest::Response> response) {
+      setResult(*collector, broker, logDirsOf(response));
     };
     RoutedCall<DescribeRequest>::start(router_, std::move(spec));
   }
@@ -112,16 +112,16 @@ void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const Admi
 
 void NetworkAdmin::describeReplicaLogDirs(std::vector<TopicPartitionReplica> replicas, const AdminOptions& options,
                                           OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) {
-  auto gather = std::make_shared<Gather<TopicPartitionReplica, ReplicaLogDirInfo>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<TopicPartitionReplica, ReplicaLogDirInfo>>(std::move(done));
   std::map<NodeId, Replicas> byBroker;
   for (const auto& replica : replicas)
-    if (expectFrom(replica.brokerId, replica, *gather)) byBroker[replica.brokerId].insert(replica);
+    if (expectFrom(replica.brokerId, replica, *collector)) byBroker[replica.brokerId].insert(replica);
   for (auto& [broker, hosted] : byBroker) {
     auto spec = specOf<DescribeRequest>("describing replica log directories", Route::to(broker), options);
     spec.build = [request = describeRequest(hosted)](std::int16_t) -> Result<DescribeRequest> { return request; };
-    spec.done = [gather, requested = std::move(hosted)](Result<DescribeRequest::Response> response) {
+    spec.done = [collector, requested = std::move(hosted)](Result<DescribeRequest::Response> response) {
       const auto logDirs = logDirsOf(response);
-      for (const auto& replica : requested) setResult(*gather, replica, locate(replica, logDirs));
+      for (const auto& replica : requested) setResult(*collector, replica, locate(replica, logDirs));
     };
     RoutedCall<DescribeRequest>::start(router_, std::move(spec));
   }
@@ -130,21 +130,21 @@ void NetworkAdmin::describeReplicaLogDirs(std::vector<TopicPartitionReplica> rep
 void NetworkAdmin::alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs,
                                        const AdminOptions& options,
                                        OutcomesCallback<TopicPartitionReplica, Nothing> done) {
-  auto gather = std::make_shared<Gather<TopicPartitionReplica, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<TopicPartitionReplica, Nothing>>(std::move(done));
   std::map<NodeId, Replicas> byBroker;
   for (const auto& [replica, path] : logDirs)
-    if (expectFrom(replica.brokerId, replica, *gather)) byBroker[replica.brokerId].insert(replica);
+    if (expectFrom(replica.brokerId, replica, *collector)) byBroker[replica.brokerId].insert(replica);
   for (auto& [broker, hosted] : byBroker) {
     auto spec = specOf<AlterRequest>("altering replica log directories", Route::to(broker), options);
     spec.build = [request = alterRequest(hosted, logDirs)](std::int16_t) -> Result<AlterRequest> { return request; };
-    spec.done = [gather, node = broker, requested = std::move(hosted)](Result<AlterRequest::Response> response) {
+    spec.done = [collector, node = broker, requested = std::move(hosted)](Result<AlterRequest::Response> response) {
       if (!response) {
-        for (const auto& replica : requested) gather->fail(replica, response.error());
+        for (const auto& replica : requested) collector->fail(replica, response.error());
         return;
       }
       for (const auto& topic : response->results) {
         for (const auto& result : topic.partitions)
-          gather->fail({topic.topicName, result.partitionIndex, node}, result.errorCode);
+          collector->fail({topic.topicName, result.partitionIndex, node}, result.errorCode);
       }
     };
     RoutedCall<AlterRequest>::start(router_, std::move(spec));

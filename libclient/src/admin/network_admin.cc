@@ -14,7 +14,7 @@ namespace klamm {
 namespace admin {
 
 Metrics NetworkAdmin::metrics() const {
-  if (!home_.isHere())
+  if (!owningProcess_.isCurrent())
     throwError({ErrorCode::IllegalState, "cannot use an admin client in a forked child: create a new one there"});
   Metrics metrics;
   const client::MetricGroup group{metrics, "admin-client-metrics", {{"client-id", client_->settings().clientId}}};
@@ -24,7 +24,7 @@ Metrics NetworkAdmin::metrics() const {
 
 void NetworkAdmin::close() {
   // ~Admin() may call this in a forked child, where the loop's locks may be held by a thread that no longer exists.
-  if (!home_.isHere()) return;
+  if (!owningProcess_.isCurrent()) return;
   client_->loop().post([this] { router_.shutDown(); });  // runs before the tasks that client_->close() posts
   client_->close();
 }

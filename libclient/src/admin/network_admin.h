@@ -37,7 +37,7 @@ class NetworkAdmin final : public detail::AdminBackend {
   ~NetworkAdmin() override { NetworkAdmin::close(); }
   /// Does nothing in a forked child, because the resources belong to the parent.
   static void operator delete(NetworkAdmin* admin, std::destroying_delete_t) {
-    if (!admin->home_.isHere()) return;
+    if (!admin->owningProcess_.isCurrent()) return;
     const detail::CancellationGuard noCancel;
     admin->~NetworkAdmin();
     ::operator delete(admin);
@@ -168,7 +168,7 @@ class NetworkAdmin final : public detail::AdminBackend {
     return options.timeout ? after(now, *options.timeout) : now + defaultTimeout_;
   }
 
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   std::unique_ptr<client::Client> client_;
   Router router_;
   Duration defaultTimeout_;
@@ -176,15 +176,15 @@ class NetworkAdmin final : public detail::AdminBackend {
 
 /// Collects the results of several calls into one map. Calls back when the last reference is released.
 ///
-///     auto gather = std::make_shared<Gather<K, T>>(keys, done);   // each call holds `gather` and sets its keys
+///     auto gather = std::make_shared<ResultCollector<K, T>>(keys, done);   // each call holds `collector` and sets its keys
 ///
 /// An expected key without an outcome gets UnknownServerError.
 /// Threading: one thread at a time.
 template <class Key, class T>
-class Gather {
+class ResultCollector {
  public:
-  explicit Gather(OutcomesCallback<Key, T> done) : done_(std::move(done)) {}
-  ~Gather() {
+  explicit ResultCollector(OutcomesCallback<Key, T> done) : done_(std::move(done)) {}
+  ~ResultCollector() {
     if (std::uncaught_exceptions() > exceptions_) return;  // the results are incomplete
     try {
       Outcomes<Key, T> all;
@@ -197,8 +197,8 @@ class Gather {
     } catch (const std::bad_alloc&) {  // dropping the callback fails the call
     }
   }
-  Gather(const Gather&) = delete;
-  Gather& operator=(const Gather&) = delete;
+  ResultCollector(const ResultCollector&) = delete;
+  ResultCollector& operator=(const ResultCollector&) = delete;
 
   /// Returns false if the key is a duplicate.
   bool expect(const Key& key) { return outcomes_.try_emplace(key).second; }
@@ -241,24 +241,25 @@ inline constexpr const char* kNodeOrAddress = "set either nodeId or address";
 
 /// Fails and removes empty names without contacting a broker, as Kafka's client does.
 template <class Names, class NameOf, class T>
-void refuseEmptyNames(Names& names, NameOf nameOf, Gather<std::string, T>& gather) {
+void refuseEmptyNames(Names& names, NameOf nameOf, ResultCollector<std::string, T>& collector) {
   const auto refused = std::erase_if(names, [&](const auto& one) { return nameOf(one).empty(); });
   if (refused > 0)
-    gather.fail("",
-                Error(ErrorCode::InvalidTopicException, "The given topic name '' cannot be represented in a request."));
+    collector.fail(
+        "", Error(ErrorCode::InvalidTopicException, "The given topic name '' cannot be represented in a request."));
 }
 
 /// Expects each topic id and returns the distinct valid ones. Fails the others without contacting a broker.
 template <class T>
-[[nodiscard]] std::vector<Uuid> expectTopicIds(std::vector<std::string> texts, Gather<std::string, T>& gather) {
-  gather.expectDistinct(texts);
+[[nodiscard]] std::vector<Uuid> expectTopicIds(std::vector<std::string> texts,
+                                               ResultCollector<std::string, T>& collector) {
+  collector.expectDistinct(texts);
   std::vector<Uuid> ids;
   for (const std::string& text : texts) {
     const auto id = Uuid::parse(text);
     if (!id)
-      gather.fail(text, id.error());
+      collector.fail(text, id.error());
     else if (id->isZero())
-      gather.fail(text, Error(ErrorCode::InvalidTopicException, "a topic id cannot be zero"));
+      collector.fail(text, Error(ErrorCode::InvalidTopicException, "a topic id cannot be zero"));
     else
       ids.push_back(*id);
   }

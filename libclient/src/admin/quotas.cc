@@ -54,25 +54,25 @@ void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOpt
 
 void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AlterOptions& options,
                                      OutcomesCallback<ClientQuotaEntity, Nothing> done) {
-  auto gather = std::make_shared<Gather<ClientQuotaEntity, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<ClientQuotaEntity, Nothing>>(std::move(done));
   if (alterations.empty()) return;
   AlterClientQuotasRequest request;
   request.validateOnly = options.validateOnly;
   for (const ClientQuotaAlteration& alteration : alterations) {
-    gather->expect(alteration.entity);
+    collector->expect(alteration.entity);
     auto& entry = request.entries.emplace_back();
     for (const auto& [type, name] : alteration.entity.entries) entry.entity.push_back({type, name});
     for (const auto& [key, value] : alteration.ops) entry.ops.push_back({key, value.value_or(0), !value});
   }
   auto spec = specOf<AlterClientQuotasRequest>("altering client quotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterClientQuotasRequest> { return request; };
-  spec.done = [gather](Result<AlterClientQuotasResponse> response) {
+  spec.done = [collector](Result<AlterClientQuotasResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     for (const auto& entry : response->entries)
-      gather->fail(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
+      collector->fail(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
   };
   RoutedCall<AlterClientQuotasRequest>::start(router_, std::move(spec));
 }

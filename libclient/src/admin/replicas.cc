@@ -33,15 +33,15 @@ void setRequest(CallSpec<Request>& spec, Request request) {
   spec.retriableError = [](const auto& response) { return errorIfRetriable(Request::kApiKey, response.errorCode); };
 }
 
-void takeResults(Gather<TopicPartition, Nothing>& gather, const TopicPartitions& requested,
+void takeResults(ResultCollector<TopicPartition, Nothing>& collector, const TopicPartitions& requested,
                  const Result<ReassignRequest::Response>& response) {
   if (const Error error = response ? errorOf(response->errorCode, response->errorMessage) : response.error()) {
-    for (const TopicPartition& partition : requested) gather.fail(partition, error);
+    for (const TopicPartition& partition : requested) collector.fail(partition, error);
     return;
   }
   for (const auto& topic : response->responses) {
     for (const auto& result : topic.partitions)
-      gather.fail({topic.name, result.partitionIndex}, errorOf(result.errorCode, result.errorMessage));
+      collector.fail({topic.name, result.partitionIndex}, errorOf(result.errorCode, result.errorMessage));
   }
 }
 
@@ -82,16 +82,16 @@ void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions
 void NetworkAdmin::alterPartitionReassignments(
     std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, const ReassignmentOptions& options,
     OutcomesCallback<TopicPartition, Nothing> done) {
-  auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   ReassignRequest request;
   request.allowReplicationFactorChange = options.allowReplicationFactorChange;
   TopicPartitions requested;
   for (auto& [partition, target] : reassignments) {
     if (Error error = checkPartition(partition)) {
-      gather->fail(partition, std::move(error));
+      collector->fail(partition, std::move(error));
       continue;
     }
-    gather->expect(partition);
+    collector->expect(partition);
     requested.push_back(partition);
     auto& entry =
         entryFor(request.topics, &ReassignRequest::ReassignableTopic::name, partition.topic).partitions.emplace_back();
@@ -104,8 +104,8 @@ void NetworkAdmin::alterPartitionReassignments(
   if (!options.allowReplicationFactorChange)
     spec.minVersion = protocol::versions::alter_partition_reassignments_request::kAllowReplicationFactorChange.first;
   setRequest(spec, std::move(request));
-  spec.done = [gather = std::move(gather), requested = std::move(requested)](
-                  Result<ReassignRequest::Response> response) { takeResults(*gather, requested, response); };
+  spec.done = [collector = std::move(collector), requested = std::move(requested)](
+                  Result<ReassignRequest::Response> response) { takeResults(*collector, requested, response); };
   RoutedCall<ReassignRequest>::start(router_, std::move(spec));
 }
 

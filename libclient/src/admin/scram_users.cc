@@ -55,13 +55,13 @@ Status addAlteration(AlterUserScramCredentialsRequest& request, const UserScramC
 
 /// Leaves out all alterations of a user if one of them is invalid, and fails that user.
 AlterUserScramCredentialsRequest alterationRequest(const std::vector<UserScramCredentialAlteration>& alterations,
-                                                   Gather<std::string, Nothing>& gather) {
+                                                   ResultCollector<std::string, Nothing>& collector) {
   AlterUserScramCredentialsRequest request;
   std::set<std::string> rejected;
   const auto add = [&](const auto& alteration) {
-    gather.expect(alteration.user);
+    collector.expect(alteration.user);
     const Status added = addAlteration(request, alteration);
-    if (!added && rejected.insert(alteration.user).second) gather.fail(alteration.user, added.error());
+    if (!added && rejected.insert(alteration.user).second) collector.fail(alteration.user, added.error());
   };
   for (const UserScramCredentialAlteration& alteration : alterations) std::visit(add, alteration);
   const auto isRejected = [&](const auto& entry) { return rejected.contains(entry.name); };
@@ -110,8 +110,8 @@ void NetworkAdmin::describeUserScramCredentials(std::vector<std::string> users, 
 
 void NetworkAdmin::alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations,
                                              const AdminOptions& options, TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
-  AlterUserScramCredentialsRequest request = alterationRequest(alterations, *gather);
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
+  AlterUserScramCredentialsRequest request = alterationRequest(alterations, *collector);
   if (request.deletions.empty() && request.upsertions.empty()) return;
   auto spec = specOf<AlterUserScramCredentialsRequest>("altering SCRAM credentials", Route::controller(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterUserScramCredentialsRequest> {
@@ -120,13 +120,13 @@ void NetworkAdmin::alterUserScramCredentials(std::vector<UserScramCredentialAlte
   spec.retriableError = [](const AlterUserScramCredentialsResponse& response) {
     return wrongController(response.results);
   };
-  spec.done = [gather](Result<AlterUserScramCredentialsResponse> response) {
+  spec.done = [collector](Result<AlterUserScramCredentialsResponse> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     for (const auto& result : response->results)
-      gather->fail(result.user, errorOf(result.errorCode, result.errorMessage));
+      collector->fail(result.user, errorOf(result.errorCode, result.errorMessage));
   };
   RoutedCall<AlterUserScramCredentialsRequest>::start(router_, std::move(spec));
 }

@@ -10,7 +10,7 @@
 namespace klamm::admin {
 namespace {
 
-using ShareQuery = protocol::DescribeShareGroupOffsetsRequest;
+using ShareOffsetsRequest = protocol::DescribeShareGroupOffsetsRequest;
 using AlterRequest = protocol::AlterShareGroupOffsetsRequest;
 using DeleteRequest = protocol::DeleteShareGroupOffsetsRequest;
 
@@ -21,21 +21,21 @@ Error coordinatorError(ErrorCode code) {
   return isRetried ? Error(code) : errorIfRebalancing(code);
 }
 
-ShareQuery listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
-  ShareQuery request;
+ShareOffsetsRequest listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
+  ShareOffsetsRequest request;
   auto& entry = request.groups.emplace_back();
   entry.groupId = group;
   entry.topics.reset();
   if (!partitions) return request;
   auto& topics = entry.topics.emplace();
   for (const TopicPartition& one : std::set(partitions->begin(), partitions->end())) {
-    entryFor(topics, &ShareQuery::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
+    entryFor(topics, &ShareOffsetsRequest::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
         .partitions.push_back(one.partition);
   }
   return request;
 }
 
-ShareGroupOffsets offsetsOf(const ShareQuery::Response::DescribeShareGroupOffsetsResponseGroup& group) {
+ShareGroupOffsets offsetsOf(const ShareOffsetsRequest::Response::DescribeShareGroupOffsetsResponseGroup& group) {
   ShareGroupOffsets offsets;
   for (const auto& topic : group.topics) {
     for (const auto& one : topic.partitions) {
@@ -56,40 +56,42 @@ ShareGroupOffsets offsetsOf(const ShareQuery::Response::DescribeShareGroupOffset
 void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
                                          const DescribeOptions& options,
                                          OutcomesCallback<std::string, ShareGroupOffsets> done) {
-  auto gather = std::make_shared<Gather<std::string, ShareGroupOffsets>>(std::move(done));
-  for (const auto& [group, partitions] : groups) gather->expect(group);
+  auto collector = std::make_shared<ResultCollector<std::string, ShareGroupOffsets>>(std::move(done));
+  for (const auto& [group, partitions] : groups) collector->expect(group);
   for (const auto& [group, partitions] : groups) {
-    auto spec = specOf<ShareQuery>("listing share group offsets",
-                                   Route::coordinatorOf(group).orAddress(options.address), options);
-    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ShareQuery> { return request; };
+    auto spec = specOf<ShareOffsetsRequest>("listing share group offsets",
+                                            Route::coordinatorOf(group).orAddress(options.address), options);
+    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ShareOffsetsRequest> {
+      return request;
+    };
     spec.retriableError = [](const auto& response) {
       return response.groups.empty() ? Error() : coordinatorError(response.groups.front().errorCode);
     };
-    spec.done = [group = group, gather](Result<ShareQuery::Response> response) {
+    spec.done = [group = group, collector](Result<ShareOffsetsRequest::Response> response) {
       if (!response) {
-        gather->fail(group, response.error());
+        collector->fail(group, response.error());
         return;
       }
       if (response->groups.empty()) return;
       const auto& found = response->groups.front();
       if (Error error = errorOf(found.errorCode, found.errorMessage)) {
-        gather->fail(group, std::move(error));
+        collector->fail(group, std::move(error));
         return;
       }
-      gather->set(group, offsetsOf(found));
+      collector->set(group, offsetsOf(found));
     };
-    RoutedCall<ShareQuery>::start(router_, std::move(spec));
+    RoutedCall<ShareOffsetsRequest>::start(router_, std::move(spec));
   }
 }
 
 void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicPartition, std::int64_t> offsets,
                                           const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
-  auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   if (offsets.empty()) return;
   AlterRequest request;
   request.groupId = group;
   for (const auto& [partition, offset] : offsets) {
-    gather->expect(partition);
+    collector->expect(partition);
     auto& topic =
         entryFor(request.topics, &AlterRequest::AlterShareGroupOffsetsRequestTopic::topicName, partition.topic);
     auto& one = topic.partitions.emplace_back();
@@ -99,19 +101,19 @@ void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicParti
   auto spec = specOf<AlterRequest>("altering share group offsets", Route::coordinatorOf(std::move(group)), options);
   spec.build = [request](std::int16_t) -> Result<AlterRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
-  spec.done = [gather](Result<AlterRequest::Response> response) {
+  spec.done = [collector](Result<AlterRequest::Response> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     if (const Error error = errorOf(response->errorCode, response->errorMessage)) {
-      gather->failRest(error);
+      collector->failRest(error);
       return;
     }
     for (const auto& topic : response->responses) {
       for (const auto& one : topic.partitions) {
         const TopicPartition partition{topic.topicName, one.partitionIndex};
-        gather->fail(partition, errorOf(one.errorCode, one.errorMessage, partition));
+        collector->fail(partition, errorOf(one.errorCode, one.errorMessage, partition));
       }
     }
   };
@@ -120,26 +122,26 @@ void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicParti
 
 void NetworkAdmin::deleteShareGroupOffsets(std::string group, std::vector<std::string> topics,
                                            const AdminOptions& options, TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;
-  gather->expectDistinct(topics);
+  collector->expectDistinct(topics);
   DeleteRequest request;
   request.groupId = group;
   for (const std::string& topic : topics) request.topics.emplace_back().topicName = topic;
   auto spec = specOf<DeleteRequest>("deleting share group offsets", Route::coordinatorOf(std::move(group)), options);
   spec.build = [request](std::int16_t) -> Result<DeleteRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
-  spec.done = [gather](Result<DeleteRequest::Response> response) {
+  spec.done = [collector](Result<DeleteRequest::Response> response) {
     if (!response) {
-      gather->failRest(response.error());
+      collector->failRest(response.error());
       return;
     }
     if (const Error error = errorOf(response->errorCode, response->errorMessage)) {
-      gather->failRest(error);
+      collector->failRest(error);
       return;
     }
     for (const auto& topic : response->responses)
-      gather->fail(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
+      collector->fail(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
   };
   RoutedCall<DeleteRequest>::start(router_, std::move(spec));
 }

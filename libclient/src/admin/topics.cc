@@ -61,8 +61,8 @@ const std::string& nameOf(const NewTopic& topic) noexcept { return topic.name; }
 /// Reports the final result of each topic. With `retriesThrottled`, throttled topics stay in `requested` for the next
 /// attempt. Returns their error, or no error if all topics are done.
 template <class Entries, class Results, class Complete, class IsSame>
-Error settle(Entries& requested, const Results& results, std::int32_t throttleTimeMs, bool retriesThrottled,
-             Complete complete, IsSame isSame) {
+Error applyResults(Entries& requested, const Results& results, std::int32_t throttleTimeMs, bool retriesThrottled,
+                   Complete complete, IsSame isSame) {
   if (Error error = wrongController(results)) return error;
   Error retriable;
   for (const auto& result : results) {
@@ -82,9 +82,9 @@ Error settle(Entries& requested, const Results& results, std::int32_t throttleTi
 
 void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOptions& options,
                                 OutcomesCallback<std::string, CreatedTopic> done) {
-  auto gather = std::make_shared<Gather<std::string, CreatedTopic>>(std::move(done));
-  refuseEmptyNames(topics, nameOf, *gather);
-  gather->expectDistinct(topics, nameOf);
+  auto collector = std::make_shared<ResultCollector<std::string, CreatedTopic>>(std::move(done));
+  refuseEmptyNames(topics, nameOf, *collector);
+  collector->expectDistinct(topics, nameOf);
   if (topics.empty()) return;
   auto spec = specOf<CreateTopicsRequest>("creating topics", Route::controller(), options);
   auto request = std::make_shared<CreateTopicsRequest>();
@@ -100,29 +100,29 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOption
     }
     return *request;
   };
-  spec.retriableError = [request, gather,
+  spec.retriableError = [request, collector,
                          retries = options.retryOnQuotaViolation](const protocol::CreateTopicsResponse& response) {
-    return settle(
+    return applyResults(
         request->topics, response.topics, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) {
           if (error)
-            gather->fail(topic.name, std::move(error));
+            collector->fail(topic.name, std::move(error));
           else
-            gather->set(topic.name, createdOf(topic));
+            collector->set(topic.name, createdOf(topic));
         },
         [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };
-  spec.done = [request, gather](Result<protocol::CreateTopicsResponse> response) {
+  spec.done = [request, collector](Result<protocol::CreateTopicsResponse> response) {
     if (response) return;
-    for (const auto& topic : request->topics) gather->giveUp(topic.name, response.error());
+    for (const auto& topic : request->topics) collector->giveUp(topic.name, response.error());
   };
   RoutedCall<CreateTopicsRequest>::start(router_, std::move(spec));
 }
 
 void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopicsOptions& options, TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
-  refuseEmptyNames(names, std::identity(), *gather);
-  gather->expectDistinct(names);
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
+  refuseEmptyNames(names, std::identity(), *collector);
+  collector->expectDistinct(names);
   if (names.empty()) return;
   auto spec = specOf<DeleteTopicsRequest>("deleting topics", Route::controller(), options);
   auto left = std::make_shared<std::vector<std::string>>(std::move(names));
@@ -134,41 +134,41 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopi
       for (const std::string& name : *left) request.topics.emplace_back().name = name;
     return request;
   };
-  spec.retriableError = [left, gather,
+  spec.retriableError = [left, collector,
                          retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
-    return settle(
+    return applyResults(
         *left, response.responses, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) {
-          if (topic.name) gather->fail(*topic.name, std::move(error));
+          if (topic.name) collector->fail(*topic.name, std::move(error));
         },
         [](const auto& requested, const auto& topic) { return topic.name == requested; });
   };
-  spec.done = [left, gather](Result<protocol::DeleteTopicsResponse> response) {
+  spec.done = [left, collector](Result<protocol::DeleteTopicsResponse> response) {
     if (response) return;
-    for (const std::string& name : *left) gather->giveUp(name, response.error());
+    for (const std::string& name : *left) collector->giveUp(name, response.error());
   };
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
 
 void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTopicsOptions& options,
                                     TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   auto request = std::make_shared<DeleteTopicsRequest>();
-  for (const Uuid& id : expectTopicIds(std::move(ids), *gather)) request->topics.emplace_back().topicId = id;
+  for (const Uuid& id : expectTopicIds(std::move(ids), *collector)) request->topics.emplace_back().topicId = id;
   if (request->topics.empty()) return;
   auto spec = specOf<DeleteTopicsRequest>("deleting topics", Route::controller(), options);
   spec.minVersion = protocol::versions::delete_topics_request::kTopics.first;
   spec.build = [request](std::int16_t) -> Result<DeleteTopicsRequest> { return *request; };
-  spec.retriableError = [request, gather,
+  spec.retriableError = [request, collector,
                          retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
-    return settle(
+    return applyResults(
         request->topics, response.responses, response.throttleTimeMs, retries,
-        [&](const auto& topic, Error error) { gather->fail(topic.topicId.toString(), std::move(error)); },
+        [&](const auto& topic, Error error) { collector->fail(topic.topicId.toString(), std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.topicId == topic.topicId; });
   };
-  spec.done = [request, gather](Result<protocol::DeleteTopicsResponse> response) {
+  spec.done = [request, collector](Result<protocol::DeleteTopicsResponse> response) {
     if (response) return;
-    for (const auto& topic : request->topics) gather->giveUp(topic.topicId.toString(), response.error());
+    for (const auto& topic : request->topics) collector->giveUp(topic.topicId.toString(), response.error());
   };
   RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
 }
@@ -201,13 +201,13 @@ void NetworkAdmin::listTopics(const ListTopicsOptions& options,
 
 void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics, const CreateOptions& options,
                                     TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;
   auto spec = specOf<CreatePartitionsRequest>("creating partitions", Route::controller(), options);
   auto request = std::make_shared<CreatePartitionsRequest>();
   request->validateOnly = options.validateOnly;
   for (const auto& [name, wanted] : topics) {
-    gather->expect(name);
+    collector->expect(name);
     auto& topic = request->topics.emplace_back();
     topic.name = name;
     topic.count = wanted.totalCount;
@@ -218,16 +218,16 @@ void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics,
     }
   }
   spec.build = [request](std::int16_t) -> Result<CreatePartitionsRequest> { return *request; };
-  spec.retriableError = [request, gather,
+  spec.retriableError = [request, collector,
                          retries = options.retryOnQuotaViolation](const protocol::CreatePartitionsResponse& response) {
-    return settle(
+    return applyResults(
         request->topics, response.results, response.throttleTimeMs, retries,
-        [&](const auto& topic, Error error) { gather->fail(topic.name, std::move(error)); },
+        [&](const auto& topic, Error error) { collector->fail(topic.name, std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };
-  spec.done = [request, gather](Result<protocol::CreatePartitionsResponse> response) {
+  spec.done = [request, collector](Result<protocol::CreatePartitionsResponse> response) {
     if (response) return;
-    for (const auto& topic : request->topics) gather->giveUp(topic.name, response.error());
+    for (const auto& topic : request->topics) collector->giveUp(topic.name, response.error());
   };
   RoutedCall<CreatePartitionsRequest>::start(router_, std::move(spec));
 }

@@ -39,7 +39,8 @@ Outcome<Listings> merge(const Outcomes<NodeId, Listings>& byBroker) {
 }
 
 void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint deadline,
-                  const TransactionFilter& filter, const std::shared_ptr<Gather<NodeId, Listings>>& gather) {
+                  const TransactionFilter& filter,
+                  const std::shared_ptr<ResultCollector<NodeId, Listings>>& collector) {
   CallSpec<ListTransactionsRequest> spec{.name = "listing transactions", .route = route, .deadline = deadline};
   // Encoding fails with UnsupportedVersion if the broker is too old for a filter.
   spec.build = [filter](std::int16_t) -> Result<ListTransactionsRequest> {
@@ -53,18 +54,18 @@ void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint d
   spec.retriableError = [](const auto& response) {
     return errorIfRetriable(ApiKey::ListTransactions, response.errorCode);
   };
-  spec.done = [broker, gather](Result<protocol::ListTransactionsResponse> response) {
+  spec.done = [broker, collector](Result<protocol::ListTransactionsResponse> response) {
     if (!response) {
-      gather->fail(broker, response.error());
+      collector->fail(broker, response.error());
       return;
     }
     if (response->errorCode != ErrorCode::None) {
-      gather->fail(broker, response->errorCode);
+      collector->fail(broker, response->errorCode);
       return;
     }
     if (!response->unknownStateFilters.empty()) {
-      gather->fail(broker, Error(ErrorCode::InvalidRequest,
-                                 "unknown transaction state '" + response->unknownStateFilters.front() + "'"));
+      collector->fail(broker, Error(ErrorCode::InvalidRequest,
+                                    "unknown transaction state '" + response->unknownStateFilters.front() + "'"));
       return;
     }
     Listings listings;
@@ -73,7 +74,7 @@ void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint d
                           .producerId = one.producerId,
                           .state = one.transactionState,
                           .coordinatorId = broker});
-    gather->set(broker, std::move(listings));
+    collector->set(broker, std::move(listings));
   };
   RoutedCall<ListTransactionsRequest>::start(router, std::move(spec));
 }
@@ -122,25 +123,25 @@ Error errorForId(ErrorCode code, const std::string& id) {
 
 void NetworkAdmin::listTransactions(TransactionFilter filter, const DescribeOptions& options,
                                     OutcomeCallback<Listings> done) {
-  auto gather = std::make_shared<Gather<NodeId, Listings>>([done = std::move(done)](const auto& byBroker) {
+  auto collector = std::make_shared<ResultCollector<NodeId, Listings>>([done = std::move(done)](const auto& byBroker) {
     done(byBroker.empty() ? Outcome<Listings>{Error(ErrorCode::BrokerNotAvailable)} : merge(byBroker));
   });
   const TimePoint deadline = deadlineOf(options);
   routeToAll(router_, "listing transactions", options.address, deadline,
-             [this, deadline, filter, gather](Result<std::map<NodeId, Route>> brokers) {
+             [this, deadline, filter, collector](Result<std::map<NodeId, Route>> brokers) {
                if (!brokers) {
-                 gather->fail(client::kAnyNode, brokers.error());
+                 collector->fail(client::kAnyNode, brokers.error());
                  return;
                }
-               for (const auto& [id, route] : *brokers) gather->expect(id);
-               for (const auto& [id, route] : *brokers) listOnBroker(router_, id, route, deadline, filter, gather);
+               for (const auto& [id, route] : *brokers) collector->expect(id);
+               for (const auto& [id, route] : *brokers) listOnBroker(router_, id, route, deadline, filter, collector);
              });
 }
 
 void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const DescribeOptions& options,
                                         OutcomesCallback<std::string, TransactionDescription> done) {
-  auto gather = std::make_shared<Gather<std::string, TransactionDescription>>(std::move(done));
-  gather->expectDistinct(ids);
+  auto collector = std::make_shared<ResultCollector<std::string, TransactionDescription>>(std::move(done));
+  collector->expectDistinct(ids);
   for (const std::string& id : ids) {
     auto spec = specOf<DescribeTransactionsRequest>(
         "describing transactions", Route::transactionCoordinatorOf(id).orAddress(options.address), options);
@@ -153,20 +154,20 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Desc
       const auto& states = response.transactionStates;
       return states.empty() ? Error() : errorIfRetriable(ApiKey::DescribeTransactions, states.front().errorCode);
     };
-    spec.done = [this, id, gather,
+    spec.done = [this, id, collector,
                  isRouted = options.address.empty()](Result<protocol::DescribeTransactionsResponse> response) {
       if (!response) {
-        gather->fail(id, response.error());
+        collector->fail(id, response.error());
         return;
       }
       if (response->transactionStates.empty()) return;
       const auto& state = response->transactionStates.front();
       if (state.errorCode != ErrorCode::None) {
-        gather->fail(id, errorForId(state.errorCode, id));
+        collector->fail(id, errorForId(state.errorCode, id));
         return;
       }
       const auto coordinator = client_->coordinators().known(client::CoordinatorType::Transaction, id);
-      gather->set(id, transactionOf(state, isRouted ? coordinator.value_or(-1) : -1));
+      collector->set(id, transactionOf(state, isRouted ? coordinator.value_or(-1) : -1));
     };
     RoutedCall<DescribeTransactionsRequest>::start(router_, std::move(spec));
   }
@@ -226,8 +227,8 @@ void NetworkAdmin::abortTransaction(AbortTransactionSpec transaction, const Admi
 
 void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
                                   OutcomesCallback<std::string, FencedProducer> done) {
-  auto gather = std::make_shared<Gather<std::string, FencedProducer>>(std::move(done));
-  gather->expectDistinct(ids);
+  auto collector = std::make_shared<ResultCollector<std::string, FencedProducer>>(std::move(done));
+  collector->expectDistinct(ids);
   // Send the request timeout as the transaction timeout, because the coordinator also uses it to limit its own log
   // write.
   const auto requestTimeout = std::chrono::duration_cast<Millis>(client_->settings().requestTimeout);
@@ -244,16 +245,16 @@ void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptio
     spec.retriableError = [](const auto& response) {
       return errorIfRetriable(ApiKey::InitProducerId, response.errorCode);
     };
-    spec.done = [id, gather](Result<protocol::InitProducerIdResponse> response) {
+    spec.done = [id, collector](Result<protocol::InitProducerIdResponse> response) {
       if (!response) {
-        gather->fail(id, response.error());
+        collector->fail(id, response.error());
         return;
       }
       if (response->errorCode != ErrorCode::None) {
-        gather->fail(id, errorForId(response->errorCode, id));
+        collector->fail(id, errorForId(response->errorCode, id));
         return;
       }
-      gather->set(id, {response->producerId, response->producerEpoch});
+      collector->set(id, {response->producerId, response->producerEpoch});
     };
     RoutedCall<InitProducerIdRequest>::start(router_, std::move(spec));
   }

@@ -30,9 +30,9 @@ struct FileRange {
   friend bool operator==(const FileRange&, const FileRange&) = default;
 };
 
-using Part = std::variant<Buffer, FileRange>;
+using ChainPart = std::variant<Buffer, FileRange>;
 
-[[nodiscard]] inline std::uint64_t sizeOf(const Part& part) noexcept {
+[[nodiscard]] inline std::uint64_t sizeOf(const ChainPart& part) noexcept {
   if (const auto* buffer = std::get_if<Buffer>(&part)) return buffer->size();
   return std::get<FileRange>(part).length;
 }
@@ -42,18 +42,18 @@ using Part = std::variant<Buffer, FileRange>;
 class BufferChain {
  public:
   BufferChain() = default;
-  BufferChain(Buffer buffer) { add(Part(std::move(buffer))); }  // NOLINT(google-explicit-constructor)
-  void add(Part part) {
+  BufferChain(Buffer buffer) { add(ChainPart(std::move(buffer))); }  // NOLINT(google-explicit-constructor)
+  void add(ChainPart part) {
     if (sizeOf(part) != 0) parts_.push_back(std::move(part));
   }
   void add(const BufferChain& more) { parts_.insert(parts_.end(), more.parts_.begin(), more.parts_.end()); }
   [[nodiscard]] std::uint64_t size() const noexcept {
     std::uint64_t sum = 0;
-    for (const Part& part : parts_) sum += sizeOf(part);
+    for (const ChainPart& part : parts_) sum += sizeOf(part);
     return sum;
   }
   [[nodiscard]] bool empty() const noexcept { return parts_.empty(); }
-  [[nodiscard]] const std::vector<Part>& list() const noexcept { return parts_; }
+  [[nodiscard]] const std::vector<ChainPart>& parts() const noexcept { return parts_; }
   /// Returns the slice if there is exactly one, as in a decoded message. Otherwise returns an empty buffer.
   [[nodiscard]] Buffer buffer() const {
     const auto* first = parts_.empty() ? nullptr : std::get_if<Buffer>(&parts_.front());
@@ -62,7 +62,7 @@ class BufferChain {
   friend bool operator==(const BufferChain&, const BufferChain&) = default;
 
  private:
-  std::vector<Part> parts_;
+  std::vector<ChainPart> parts_;
 };
 
 }  // namespace klamm

@@ -245,9 +245,9 @@ __attribute__((target(KLAMM_CRC_TARGET))) std::uint32_t byInstruction(BytesView 
 #endif
 
 /// Returns the implementations that this CPU supports, fastest first, and then null pointers. Does not allocate.
-std::array<detail::Crc32cWay, 4> supportedWays() noexcept {
-  std::array<detail::Crc32cWay, 4> ways{};
-  auto next = ways.begin();
+std::array<detail::Crc32cFunction, 4> supportedImplementations() noexcept {
+  std::array<detail::Crc32cFunction, 4> implementations{};
+  auto next = implementations.begin();
 #if defined(__x86_64__)
   __builtin_cpu_init();
   const bool instruction = __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
@@ -259,21 +259,21 @@ std::array<detail::Crc32cWay, 4> supportedWays() noexcept {
   if (platform::hasCrcInstructions()) *next++ = byInstruction;
 #endif
   *next = detail::crc32cByTable;
-  return ways;
+  return implementations;
 }
 
 }  // namespace
 
 std::uint32_t crc32c(BytesView bytes, std::uint32_t crc) noexcept {
-  static const detail::Crc32cWay fastest = supportedWays().front();
+  static const detail::Crc32cFunction fastest = supportedImplementations().front();
   return fastest(bytes, crc);
 }
 
 namespace detail {
 
-std::vector<Crc32cWay> crc32cWays() {
-  const auto ways = supportedWays();
-  return {ways.begin(), std::find(ways.begin(), ways.end(), nullptr)};
+std::vector<Crc32cFunction> crc32cImplementations() {
+  const auto implementations = supportedImplementations();
+  return {implementations.begin(), std::find(implementations.begin(), implementations.end(), nullptr)};
 }
 
 std::uint32_t crc32cByTable(BytesView bytes, std::uint32_t crc) noexcept {

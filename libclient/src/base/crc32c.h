@@ -14,8 +14,8 @@ namespace klamm {
 
 namespace detail {
 /// The implementations that this CPU supports, fastest first. Exposed so that tests can compare them.
-using Crc32cWay = std::uint32_t (*)(BytesView, std::uint32_t) noexcept;
-[[nodiscard]] std::vector<Crc32cWay> crc32cWays();
+using Crc32cFunction = std::uint32_t (*)(BytesView, std::uint32_t) noexcept;
+[[nodiscard]] std::vector<Crc32cFunction> crc32cImplementations();
 /// The portable implementation.
 [[nodiscard]] std::uint32_t crc32cByTable(BytesView bytes, std::uint32_t crc) noexcept;
 }  // namespace detail

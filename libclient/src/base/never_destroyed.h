@@ -14,15 +14,15 @@ class NeverDestroyed {
  public:
   template <class... Arguments>
   explicit NeverDestroyed(Arguments&&... arguments) {
-    ::new (static_cast<void*>(room_)) T(std::forward<Arguments>(arguments)...);
+    ::new (static_cast<void*>(storage_)) T(std::forward<Arguments>(arguments)...);
   }
   NeverDestroyed(const NeverDestroyed&) = delete;
   NeverDestroyed& operator=(const NeverDestroyed&) = delete;
 
-  T& operator*() noexcept { return *std::launder(reinterpret_cast<T*>(room_)); }
+  T& operator*() noexcept { return *std::launder(reinterpret_cast<T*>(storage_)); }
 
  private:
-  alignas(T) std::byte room_[sizeof(T)];
+  alignas(T) std::byte storage_[sizeof(T)];
 };
 
 }  // namespace klamm

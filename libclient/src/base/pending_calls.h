@@ -25,14 +25,14 @@ class PendingCalls {
 
   /// Does nothing in a forked child, where destroying the condition variable could wait for a thread of the parent.
   static void operator delete(PendingCalls* calls, std::destroying_delete_t) {
-    if (!calls->home_.isHere()) return;
+    if (!calls->owningProcess_.isCurrent()) return;
     calls->~PendingCalls();
     ::operator delete(calls);
   }
 
   /// Fails if the client accepts no more calls.
   [[nodiscard]] Result<Ticket> begin() {
-    if (!home_.isHere())
+    if (!owningProcess_.isCurrent())
       return fail(Error(ErrorCode::IllegalState, "cannot use an admin client in a forked child: create a new one there")
                       .asFatal());
     const MutexLock lock(mutex_);
@@ -43,7 +43,7 @@ class PendingCalls {
 
   /// Refuses new calls, and waits up to `timeout` for the pending ones. Never extends the limit of an earlier drain().
   void drain(Millis timeout) {
-    if (!home_.isHere()) return;
+    if (!owningProcess_.isCurrent()) return;
     const MutexLock lock(mutex_);
     closeBy_ = std::min(closeBy_, after(systemClock().now(), timeout));
     idle_.waitUntil(mutex_, closeBy_, [this]() KLAMM_REQUIRES(mutex_) { return count_ == 0; });
@@ -55,7 +55,7 @@ class PendingCalls {
     if (--count_ == 0) idle_.notifyAll();
   }
 
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   Mutex mutex_;
   CondVar idle_;
   std::size_t count_ KLAMM_GUARDED_BY(mutex_) = 0;

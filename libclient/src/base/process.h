@@ -17,11 +17,11 @@ namespace klamm {
 /// Remembers which process created an object. A forked child has a copy of the object but not its threads, and shares
 /// its sockets and files with the parent. A destructor in the child must not close or remove those.
 /// Threading: immutable.
-class HomeProcess {
+class OwningProcess {
  public:
-  HomeProcess() { [[maybe_unused]] static const bool counting = countForks(); }
+  OwningProcess() { [[maybe_unused]] static const bool counting = countForks(); }
   /// Costs one load, so hot paths may call it.
-  [[nodiscard]] bool isHere() const noexcept { return forks_.load(std::memory_order_relaxed) == forksAtHome_; }
+  [[nodiscard]] bool isCurrent() const noexcept { return forks_.load(std::memory_order_relaxed) == forksAtCreation_; }
 
  private:
   static bool countForks() {
@@ -31,7 +31,7 @@ class HomeProcess {
   }
 
   static inline std::atomic<unsigned> forks_ = 0;  ///< one more in a child than in its parent
-  unsigned forksAtHome_ = forks_.load(std::memory_order_relaxed);
+  unsigned forksAtCreation_ = forks_.load(std::memory_order_relaxed);
 };
 
 /// Starts a thread under WithoutSignals, so that signals go to the application's threads. Throws std::system_error

@@ -39,9 +39,9 @@ struct LogicalLine {
 };
 
 /// Splits the text into logical lines. Threading: one thread.
-class Lines {
+class LogicalLineReader {
  public:
-  explicit Lines(std::string_view text) noexcept : rest_(text) {}
+  explicit LogicalLineReader(std::string_view text) noexcept : rest_(text) {}
 
   /// Returns the next line that is neither blank nor a comment, or nullopt.
   std::optional<LogicalLine> next() {
@@ -130,15 +130,15 @@ std::optional<std::string> unescape(std::string_view text) {
 }
 
 /// Where the key ends and where the value begins.
-struct Split {
+struct KeyValueSplit {
   std::size_t keyEnd;
   std::size_t valueBegin;
 };
 
-Split splitLine(std::string_view line) noexcept {
+KeyValueSplit splitLine(std::string_view line) noexcept {
   std::size_t at = 0;
   while (at < line.size() && line[at] != '=' && line[at] != ':' && !isBlank(line[at])) at += line[at] == '\\' ? 2 : 1;
-  Split split{std::min(at, line.size()), std::min(at, line.size())};
+  KeyValueSplit split{std::min(at, line.size()), std::min(at, line.size())};
   std::size_t value = split.valueBegin;
   while (value < line.size() && isBlank(line[value])) ++value;
   if (value < line.size() && (line[value] == '=' || line[value] == ':')) {
@@ -153,10 +153,10 @@ Split splitLine(std::string_view line) noexcept {
 
 Result<Properties> Properties::parse(std::string_view text, std::string_view name) {
   Properties properties;
-  Lines lines(text);
+  LogicalLineReader lines(text);
   while (const auto line = lines.next()) {
     const std::string_view whole = line->text;
-    const Split split = splitLine(whole);
+    const KeyValueSplit split = splitLine(whole);
     auto key = unescape(whole.substr(0, split.keyEnd));
     auto value = unescape(whole.substr(split.valueBegin));
     if (!key || !value) {

@@ -17,16 +17,17 @@ std::uint64_t randomSeed() {
 }
 
 struct ProcessEngine {
-  HomeProcess home;
+  OwningProcess process;
   std::mt19937_64 engine{randomSeed()};
 };
 
 class SystemRandom final : public Random {
  public:
   std::uint64_t next() noexcept override {
-    thread_local ProcessEngine own;
-    if (!own.home.isHere()) own = ProcessEngine();  // a forked child would repeat the ids of its siblings
-    return own.engine();
+    thread_local ProcessEngine generator;
+    if (!generator.process.isCurrent())
+      generator = ProcessEngine();  // a forked child would repeat the ids of its siblings
+    return generator.engine();
   }
 };
 

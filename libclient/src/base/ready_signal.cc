@@ -28,11 +28,11 @@ class ReadySignal::Timer {
     changed_.signal();
     thread_.join();
   }
-  [[nodiscard]] bool isHere() const noexcept { return home_.isHere(); }
+  [[nodiscard]] bool isCurrent() const noexcept { return owningProcess_.isCurrent(); }
   [[nodiscard]] int descriptor() const noexcept { return ready_.descriptor(); }
 
   void set(TimePoint when) noexcept {
-    if (!isHere()) return;
+    if (!isCurrent()) return;
     const int before = errno;
     const detail::CancellationGuard noCancel;
     const WithoutSignals blocked;  // a handler that called set() would wait for the lock forever
@@ -66,7 +66,7 @@ class ReadySignal::Timer {
     }
   }
 
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   const Clock& clock_ = systemClock();
   platform::Event ready_;
   platform::Event changed_;
@@ -96,7 +96,7 @@ ReadySignal::~ReadySignal() {
   const detail::CancellationGuard noCancel;
   if (!timer_)
     ::close(descriptor_);
-  else if (!timer_->isHere())
+  else if (!timer_->isCurrent())
     static_cast<void>(timer_.release());  // a forked child has no thread to join
 }
 

@@ -49,22 +49,22 @@ class SpareContexts {
     explicit Lease(ContextKind kind) {
       if (*row_ == nullptr) row_->reset(joinRow());
       slot_ = &(*row_)->slots[static_cast<std::size_t>(kind)];
-      held_ = static_cast<Held*>(slot_->exchange(nullptr));
-      if (held_ == nullptr) held_ = new Held();
+      context_ = static_cast<TypedContext*>(slot_->exchange(nullptr));
+      if (context_ == nullptr) context_ = new TypedContext();
     }
-    ~Lease() { delete slot_->exchange(held_); }
+    ~Lease() { delete slot_->exchange(context_); }
 
-    T& operator*() noexcept { return held_->value; }
-    T* operator->() noexcept { return &held_->value; }
+    T& operator*() noexcept { return context_->value; }
+    T* operator->() noexcept { return &context_->value; }
 
    private:
-    struct Held final : Context {
+    struct TypedContext final : Context {
       T value = {};
     };
 
     detail::ThreadSpare<std::unique_ptr<Row, LeaveRow>> row_;
     std::atomic<Context*>* slot_;
-    Held* held_;
+    TypedContext* context_;
   };
 
   /// Frees the contexts of all threads, except those in use.

@@ -56,7 +56,7 @@ std::optional<Millis> parseShortDuration(std::string_view text) {
   return std::nullopt;
 }
 
-std::optional<std::int64_t> parseDateTime(std::string_view text, AfterPoint digits) {
+std::optional<std::int64_t> parseDateTime(std::string_view text, SubsecondDigits digits) {
   TimeParser parser(text);
   std::int64_t seconds = parser.day() * kSecondsPerDay;
   parser.expect("T");
@@ -64,7 +64,7 @@ std::optional<std::int64_t> parseDateTime(std::string_view text, AfterPoint digi
   const std::string_view fraction = parser.fraction();
   if (!parser.isComplete()) seconds -= parser.offsetSeconds(/*mayBeShort=*/true);
   if (!parser.isComplete()) return std::nullopt;
-  if (digits == AfterPoint::Fraction) return seconds * 1000 + fractionUnits(fraction, 3);
+  if (digits == SubsecondDigits::Fraction) return seconds * 1000 + fractionUnits(fraction, 3);
   if (fraction.size() > 3) return std::nullopt;
   return seconds * 1000 + parseDecimal<int>(fraction).value_or(0);
 }

@@ -19,11 +19,11 @@ inline constexpr std::int64_t kSecondsPerDay = 86'400;
 [[nodiscard]] std::optional<Millis> parseShortDuration(std::string_view text);
 
 /// What the digits after a time's point mean. Kafka's tools read ".5" as 5 milliseconds.
-enum class AfterPoint : std::uint8_t { Fraction, Milliseconds };
+enum class SubsecondDigits : std::uint8_t { Fraction, Milliseconds };
 
 /// Converts YYYY-MM-DDThh:mm:ss[.sss][Z|+hh[[:]mm]] to milliseconds. The default zone is UTC.
 [[nodiscard]] std::optional<std::int64_t> parseDateTime(std::string_view text,
-                                                        AfterPoint digits = AfterPoint::Fraction);
+                                                        SubsecondDigits digits = SubsecondDigits::Fraction);
 
 /// Prints a count of days as "2026-01-31".
 [[nodiscard]] std::optional<std::string> dateText(std::int64_t day);

@@ -104,13 +104,13 @@ std::unique_ptr<DecompressionStream> openStream(CompressionType type, BytesView 
 
 namespace detail {
 
-Output::Output(std::size_t hint, std::size_t plausible, std::size_t limit) : limit_(limit) {
+OutputBuffer::OutputBuffer(std::size_t hint, std::size_t plausible, std::size_t limit) : limit_(limit) {
   capacity_ =
       std::min({std::max<std::size_t>(hint, 1), std::max(plausible, kPieceSize), std::max<std::size_t>(limit, 1)});
   memory_ = allocateShared(capacity_);
 }
 
-bool Output::grow() {
+bool OutputBuffer::grow() {
   if (capacity_ >= limit_) return false;
   const std::size_t larger = std::min(std::max(capacity_ * 2, kPieceSize), limit_);
   auto memory = allocateShared(larger);
@@ -120,7 +120,7 @@ bool Output::grow() {
   return true;
 }
 
-Buffer Output::finish() && {
+Buffer OutputBuffer::finish() && {
   const BytesView view{memory_.get(), size_};
   return {std::move(memory_), view};
 }

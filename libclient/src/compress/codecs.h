@@ -19,10 +19,10 @@ inline constexpr std::size_t kPieceSize = 64 * 1024;
 }
 
 /// An output buffer that doubles up to a limit. It treats a declared size only as a hint. Threading: one thread.
-class Output {
+class OutputBuffer {
  public:
   /// `hint` is the declared size. It is capped at `plausible`, the output size at a typical compression ratio.
-  Output(std::size_t hint, std::size_t plausible, std::size_t limit);
+  OutputBuffer(std::size_t hint, std::size_t plausible, std::size_t limit);
 
   [[nodiscard]] std::byte* end() noexcept { return memory_.get() + size_; }
   [[nodiscard]] std::size_t room() const noexcept { return capacity_ - size_; }
@@ -41,7 +41,7 @@ class Output {
 
 /// Reads `frames` to the end. `read(to, room)` must fill the buffer unless the input ends, which `atEnd()` reports.
 template <class Frames>
-Result<Buffer> drain(CompressionType type, Frames& frames, Output output, std::size_t limit) {
+Result<Buffer> drain(CompressionType type, Frames& frames, OutputBuffer output, std::size_t limit) {
   for (;;) {
     KLAMM_TRY_ASSIGN(const std::size_t filled, frames.read(output.end(), output.room()));
     output.added(filled);

@@ -146,7 +146,7 @@ Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
   if (*spare == nullptr) spare->reset(libdeflate_alloc_decompressor());
   libdeflate_decompressor* decompressor = spare->get();
   if (decompressor == nullptr) throw std::bad_alloc();
-  Output output(claimedSize(input), input.size() * kUsualGzipRatio, limit);
+  OutputBuffer output(claimedSize(input), input.size() * kUsualGzipRatio, limit);
   if (input.empty()) return corrupt(kGzip, "the stream is truncated");
   while (!input.empty()) {
     std::size_t read = 0;
@@ -206,7 +206,7 @@ Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
-  Output output(claimedSize(input), input.size() * kUsualGzipRatio, limit);
+  OutputBuffer output(claimedSize(input), input.size() * kUsualGzipRatio, limit);
   GzipStream stream(input);
   for (;;) {
     KLAMM_TRY_ASSIGN(const BytesView piece, stream.next());

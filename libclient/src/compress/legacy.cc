@@ -18,8 +18,8 @@ std::uint32_t shortXxh32(BytesView bytes) noexcept {
     for (std::size_t i = 0; i < 4; ++i) word |= std::to_integer<std::uint32_t>(bytes[i]) << (8 * i);
     hash = std::rotl(hash + word * kPrimes[2], 17) * kPrimes[3];
   }
-  for (const std::byte one : bytes)
-    hash = std::rotl(hash + std::to_integer<std::uint32_t>(one) * kPrimes[4], 11) * kPrimes[0];
+  for (const std::byte byte : bytes)
+    hash = std::rotl(hash + std::to_integer<std::uint32_t>(byte) * kPrimes[4], 11) * kPrimes[0];
   hash = (hash ^ (hash >> 15)) * kPrimes[1];
   hash = (hash ^ (hash >> 13)) * kPrimes[2];
   return hash ^ (hash >> 16);

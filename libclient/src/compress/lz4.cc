@@ -80,7 +80,7 @@ Result<Buffer> decompressLz4(BytesView input, std::size_t limit) {
   Lz4Context context = *idle ? std::move(*idle) : newLz4Context();
   Lz4Frames frames(context.get(), input);
   auto content =
-      drain(kLz4, frames, Output(input.size() * kUsualLz4Ratio, input.size() * kUsualLz4Ratio, limit), limit);
+      drain(kLz4, frames, OutputBuffer(input.size() * kUsualLz4Ratio, input.size() * kUsualLz4Ratio, limit), limit);
   if (content) *idle = std::move(context);
   return content;
 }

@@ -30,13 +30,14 @@ bool startsWithMagic(BytesView input) noexcept {
 const char* chars(BytesView bytes) noexcept { return reinterpret_cast<const char*>(bytes.data()); }
 
 /// Splits the input into raw snappy blocks. Threading: one thread.
-class Blocks {
+class SnappyBlockReader {
  public:
-  explicit Blocks(BytesView input) noexcept : rest_(input), framed_(startsWithMagic(input)), cut_(input.empty()) {}
+  explicit SnappyBlockReader(BytesView input) noexcept
+      : rest_(input), framed_(startsWithMagic(input)), isTruncated_(input.empty()) {}
 
   /// Returns the next block, or an empty view at the end.
   Result<BytesView> next() {
-    if (cut_) return corrupt(kSnappy, "the stream is truncated");
+    if (isTruncated_) return corrupt(kSnappy, "the stream is truncated");
     if (!framed_) return std::exchange(rest_, {});
     while (startsWithMagic(rest_)) rest_ = rest_.subspan(kHeaderSize);  // concatenated streams
     if (rest_.empty()) return BytesView();
@@ -51,7 +52,7 @@ class Blocks {
  private:
   BytesView rest_;
   bool framed_;
-  bool cut_;
+  bool isTruncated_;
 };
 
 /// Returns a block's declared content size. Fails if the block is too small to hold that much.
@@ -87,7 +88,7 @@ class SnappyStream final : public DecompressionStream {
     }
   }
 
-  Blocks blocks_;
+  SnappyBlockReader blocks_;
   std::vector<std::byte> piece_;
   bool failed_ = false;
 };
@@ -115,15 +116,15 @@ Status compressSnappy(BytesView input, std::vector<std::byte>& out) {
 Result<Buffer> decompressSnappy(BytesView input, std::size_t limit) {
   // A first pass adds up the declared sizes, each bounded by its block's length, to size the output.
   std::size_t total = 0;
-  for (Blocks blocks(input);;) {
+  for (SnappyBlockReader blocks(input);;) {
     KLAMM_TRY_ASSIGN(const BytesView block, blocks.next());
     if (block.empty()) break;
     KLAMM_TRY_ASSIGN(const std::size_t size, contentSize(block));
     total += size;
     if (total > limit) return overLimit(kSnappy, limit);
   }
-  Output output(total, total, limit);
-  for (Blocks blocks(input);;) {
+  OutputBuffer output(total, total, limit);
+  for (SnappyBlockReader blocks(input);;) {
     KLAMM_TRY_ASSIGN(const BytesView block, blocks.next());
     if (block.empty()) break;
     KLAMM_TRY_ASSIGN(const std::size_t size, contentSize(block));

@@ -85,8 +85,8 @@ Result<Buffer> decompressZstd(BytesView input, std::size_t limit) {
   const std::size_t plausible = input.size() * kUsualZstdRatio;
   const bool known = claimed != ZSTD_CONTENTSIZE_UNKNOWN && claimed != ZSTD_CONTENTSIZE_ERROR;
   ZstdFrames frames(context.get(), input);
-  auto content =
-      drain(kZstd, frames, Output(known ? static_cast<std::size_t>(claimed) : plausible, plausible, limit), limit);
+  auto content = drain(kZstd, frames,
+                       OutputBuffer(known ? static_cast<std::size_t>(claimed) : plausible, plausible, limit), limit);
   if (ZSTD_sizeof_DCtx(context.get()) > kKeptContext) context.reset();
   return content;
 }

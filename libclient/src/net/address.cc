@@ -25,11 +25,11 @@ int lookUp(const std::string& host, std::uint16_t port, int flags, std::vector<S
   const int error = ::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &hints, &first);
   if (error != 0) return error;
   const AddressList list(first);
-  for (const addrinfo* one = first; one != nullptr; one = one->ai_next) {
-    if (one->ai_family != AF_INET && one->ai_family != AF_INET6) continue;
+  for (const addrinfo* candidate = first; candidate != nullptr; candidate = candidate->ai_next) {
+    if (candidate->ai_family != AF_INET && candidate->ai_family != AF_INET6) continue;
     SocketAddress address;
-    std::memcpy(&address.storage, one->ai_addr, one->ai_addrlen);
-    address.length = one->ai_addrlen;
+    std::memcpy(&address.storage, candidate->ai_addr, candidate->ai_addrlen);
+    address.length = candidate->ai_addrlen;
     found.push_back(address);
   }
   return 0;
@@ -92,8 +92,8 @@ std::string canonicalName(const SocketAddress& address) {
   std::vector<SocketAddress> found;
   if (::getnameinfo(address.get(), address.length, name, sizeof(name), nullptr, 0, NI_NAMEREQD) == 0)
     (void)lookUp(name, numeric.port, 0, found);
-  for (const SocketAddress& one : found) {
-    if (one.toEndpoint() == numeric) return name;
+  for (const SocketAddress& candidate : found) {
+    if (candidate.toEndpoint() == numeric) return name;
   }
   return numeric.host;
 }

@@ -51,20 +51,20 @@ std::shared_ptr<Connection> SocketTransport::connect(const Endpoint& to, const C
   auto connection = make(options, std::move(handler));
   connection->setTarget(to);
   auto hop = std::make_shared<const Endpoint>(options.route ? options.route->firstHop(to) : to);
-  loop_.post([this, connection, what = std::move(hop), deadline] { resolve(connection, what, deadline); });
+  loop_.post([this, connection, endpoint = std::move(hop), deadline] { resolve(connection, endpoint, deadline); });
   return connection;
 }
 
-void SocketTransport::resolve(const std::weak_ptr<SocketConnection>& weak, const std::shared_ptr<const Endpoint>& what,
-                              TimePoint deadline) {
+void SocketTransport::resolve(const std::weak_ptr<SocketConnection>& weak,
+                              const std::shared_ptr<const Endpoint>& endpoint, TimePoint deadline) {
   // A weak pointer keeps a slow lookup from holding an abandoned connection. The deadline also covers the lookup.
-  const TimerId timer = loop_.schedule(deadline, [weak, what] {
+  const TimerId timer = loop_.schedule(deadline, [weak, endpoint] {
     if (const auto alive = weak.lock()) {
-      alive->failToConnect(ErrorCode::ResolveFailed, what->host + ": the lookup timed out");
+      alive->failToConnect(ErrorCode::ResolveFailed, endpoint->host + ": the lookup timed out");
     }
   });
-  resolver_.resolve(what->host, what->port,
-                    [this, weak, what, deadline, timer](Result<std::vector<SocketAddress>> found) {
+  resolver_.resolve(endpoint->host, endpoint->port,
+                    [this, weak, endpoint, deadline, timer](Result<std::vector<SocketAddress>> found) {
                       loop_.cancel(timer);
                       const auto alive = weak.lock();
                       if (!alive) return;

@@ -30,7 +30,7 @@ class SocketTransport final : public Transport {
                                                        std::shared_ptr<ConnectionHandler> handler);
 
  private:
-  void resolve(const std::weak_ptr<SocketConnection>& connection, const std::shared_ptr<const Endpoint>& what,
+  void resolve(const std::weak_ptr<SocketConnection>& connection, const std::shared_ptr<const Endpoint>& endpoint,
                TimePoint deadline);
 
   AsioLoop& loop_;

@@ -25,10 +25,10 @@ constexpr std::size_t kPrefix = sizeof(std::int32_t);
 }  // namespace
 
 std::span<std::byte> FrameReader::room() {
-  if (ownLength_ != 0) {
-    const std::size_t wanted = ownLength_ - ownFilled_;
-    if (ownFilled_ == own_.capacity && wanted != 0) growOwn();
-    return {own_.bytes.get() + ownFilled_, std::min(own_.capacity - ownFilled_, wanted)};
+  if (largeLength_ != 0) {
+    const std::size_t wanted = largeLength_ - largeFilled_;
+    if (largeFilled_ == large_.capacity && wanted != 0) growLargeFrame();
+    return {large_.bytes.get() + largeFilled_, std::min(large_.capacity - largeFilled_, wanted)};
   }
   if (begin_ == end_ && isFree(chunk_)) begin_ = end_ = 0;  // reuse the chunk
   const std::size_t wanted = filled_ && capacity_ < kMaxChunkSize ? capacity_ * 2 : std::max(capacity_, kFirstChunk);
@@ -38,8 +38,8 @@ std::span<std::byte> FrameReader::room() {
 }
 
 void FrameReader::received(std::size_t count) {
-  if (ownLength_ != 0) {
-    ownFilled_ += count;
+  if (largeLength_ != 0) {
+    largeFilled_ += count;
     return;
   }
   end_ += count;
@@ -47,9 +47,9 @@ void FrameReader::received(std::size_t count) {
 }
 
 Result<std::optional<Buffer>> FrameReader::next() {
-  if (ownLength_ != 0) {
-    if (ownFilled_ < ownLength_) return std::nullopt;
-    return takeOwn();
+  if (largeLength_ != 0) {
+    if (largeFilled_ < largeLength_) return std::nullopt;
+    return takeLargeFrame();
   }
   if (end_ - begin_ < kPrefix) return std::nullopt;
   const auto claimed = loadBigEndian<std::int32_t>(chunk_.get() + begin_);
@@ -70,7 +70,7 @@ Result<std::optional<Buffer>> FrameReader::next() {
     begin_ += kPrefix + length;
     return Buffer(chunk_, frame);
   }
-  if (length + kPrefix > kMaxChunkSize) startOwn(length);
+  if (length + kPrefix > kMaxChunkSize) startLargeFrame(length);
   return std::nullopt;
 }
 
@@ -87,30 +87,32 @@ void FrameReader::startChunk(std::size_t capacity) {
   filled_ = false;
 }
 
-void FrameReader::startOwn(std::size_t length) {
+void FrameReader::startLargeFrame(std::size_t length) {
   const std::size_t kept = end_ - begin_ - kPrefix;
-  own_ = pool_->take(length);
-  ownLength_ = length;
-  while (own_.capacity < kept || own_.capacity == 0) growOwn();
-  std::memcpy(own_.bytes.get(), chunk_.get() + begin_ + kPrefix, kept);
-  ownFilled_ = kept;
+  large_ = pool_->take(length);
+  largeLength_ = length;
+  while (large_.capacity < kept || large_.capacity == 0) growLargeFrame();
+  std::memcpy(large_.bytes.get(), chunk_.get() + begin_ + kPrefix, kept);
+  largeFilled_ = kept;
   begin_ = end_;
 }
 
-void FrameReader::growOwn() {
-  // Round the frame size up to a multiple of kOwnSteps, so that the next frame is likely to fit in the same block.
-  const std::size_t needed = (ownLength_ + kOwnSteps - 1) / kOwnSteps * kOwnSteps;
-  const std::size_t larger = std::min(std::max(kFirstOwn, own_.capacity * 2), std::max(kFirstOwn, needed));
-  auto* moved = static_cast<std::byte*>(std::realloc(own_.bytes.get(), larger));
+void FrameReader::growLargeFrame() {
+  // Round the frame size up to a multiple of kLargeBlockStep, so that the next frame is likely to fit in the same
+  // block.
+  const std::size_t needed = (largeLength_ + kLargeBlockStep - 1) / kLargeBlockStep * kLargeBlockStep;
+  const std::size_t larger =
+      std::min(std::max(kFirstLargeBlock, large_.capacity * 2), std::max(kFirstLargeBlock, needed));
+  auto* moved = static_cast<std::byte*>(std::realloc(large_.bytes.get(), larger));
   if (moved == nullptr) throw NoMemoryForFrame();
-  (void)own_.bytes.release();
-  own_.bytes.reset(moved);
-  own_.capacity = larger;
+  (void)large_.bytes.release();
+  large_.bytes.reset(moved);
+  large_.capacity = larger;
 }
 
-Buffer FrameReader::takeOwn() {
-  ownFilled_ = 0;
-  return pool_->frame(std::exchange(own_, {}), std::exchange(ownLength_, 0));
+Buffer FrameReader::takeLargeFrame() {
+  largeFilled_ = 0;
+  return pool_->frame(std::exchange(large_, {}), std::exchange(largeLength_, 0));
 }
 
 }  // namespace klamm::net

@@ -35,7 +35,7 @@ class FrameReader {
 
   FrameReader(const FrameReader&) = delete;
   FrameReader& operator=(const FrameReader&) = delete;
-  ~FrameReader() { pool_->giveBack(std::move(own_)); }
+  ~FrameReader() { pool_->giveBack(std::move(large_)); }
 
   /// Returns the buffer for the next read. It is empty only if full().
   [[nodiscard]] std::span<std::byte> room();
@@ -48,24 +48,24 @@ class FrameReader {
   /// Applies to frames whose length has not been parsed yet.
   void setMaxFrame(std::size_t bytes) noexcept { maxFrame_ = bytes; }
   /// Returns true if a large frame is complete. Call next() before reading more.
-  [[nodiscard]] bool full() const noexcept { return ownLength_ != 0 && ownFilled_ == ownLength_; }
+  [[nodiscard]] bool full() const noexcept { return largeLength_ != 0 && largeFilled_ == largeLength_; }
   /// Returns the bytes still missing from a large frame, or 0 if none is in progress.
-  [[nodiscard]] std::size_t missing() const noexcept { return ownLength_ != 0 ? ownLength_ - ownFilled_ : 0; }
+  [[nodiscard]] std::size_t missing() const noexcept { return largeLength_ != 0 ? largeLength_ - largeFilled_ : 0; }
   /// Returns the received part of a large frame, without its length, or an empty view. Valid until room().
-  [[nodiscard]] BytesView begun() const noexcept { return {own_.bytes.get(), ownLength_ != 0 ? ownFilled_ : 0}; }
+  [[nodiscard]] BytesView begun() const noexcept { return {large_.bytes.get(), largeLength_ != 0 ? largeFilled_ : 0}; }
   /// Returns the number of bytes received but not yet returned in a frame.
-  [[nodiscard]] std::size_t pending() const noexcept { return ownLength_ != 0 ? ownFilled_ : end_ - begin_; }
+  [[nodiscard]] std::size_t pending() const noexcept { return largeLength_ != 0 ? largeFilled_ : end_ - begin_; }
 
  private:
   static constexpr std::size_t kFirstChunk = 4 * 1024;
   static constexpr std::size_t kMaxChunkSize = 64 * 1024;
-  static constexpr std::size_t kFirstOwn = 256 * 1024;
-  static constexpr std::size_t kOwnSteps = 64 * 1024;
+  static constexpr std::size_t kFirstLargeBlock = 256 * 1024;
+  static constexpr std::size_t kLargeBlockStep = 64 * 1024;
 
   void startChunk(std::size_t capacity);
-  void startOwn(std::size_t length);
-  void growOwn();
-  [[nodiscard]] Buffer takeOwn();
+  void startLargeFrame(std::size_t length);
+  void growLargeFrame();
+  [[nodiscard]] Buffer takeLargeFrame();
 
   std::size_t maxFrame_;
   bool atStart_ = true;  ///< no length has been parsed yet
@@ -76,9 +76,9 @@ class FrameReader {
   bool filled_ = false;    ///< the last read filled the buffer, so grow the next chunk
 
   std::shared_ptr<FramePool> pool_;
-  FramePool::Block own_;
-  std::size_t ownFilled_ = 0;
-  std::size_t ownLength_ = 0;  ///< length of the frame being read into own_, or 0
+  FramePool::Block large_;
+  std::size_t largeFilled_ = 0;
+  std::size_t largeLength_ = 0;  ///< length of the frame being read into large_, or 0
 };
 
 }  // namespace klamm::net

@@ -18,7 +18,7 @@ namespace klamm::net {
 namespace {
 
 constexpr int kAcceptsPerTurn = 32;
-constexpr auto kRest = std::chrono::milliseconds(100);
+constexpr auto kAcceptPause = std::chrono::milliseconds(100);
 
 void allowReuse(int socket, bool isAllowed) {
   const int value = isAllowed ? 1 : 0;
@@ -116,7 +116,7 @@ SocketListener::SocketListener(SocketTransport& transport, int socket, const Lis
       local_(SocketAddress::localOf(socket).toEndpoint()) {}
 
 SocketListener::~SocketListener() {
-  transport_.loop().cancel(restTimer_);
+  transport_.loop().cancel(pauseTimer_);
   watcher_.reset();
   (void)::shutdown(socket_, SHUT_RDWR);  // frees the port even if a forked child holds the descriptor
   ::close(socket_);
@@ -126,7 +126,7 @@ void SocketListener::onReadable() {
   for (int i = 0; i < kAcceptsPerTurn; ++i) {
     if (!acceptOne()) break;
   }
-  if (!resting_) watcher_->wantRead();
+  if (!isPaused_) watcher_->wantRead();
 }
 
 /// Returns false if no connection is pending or no descriptor can be spared.
@@ -134,12 +134,12 @@ bool SocketListener::acceptOne() {
   const int socket = platform::acceptSocket(socket_);
   if (socket < 0) {
     const int error = errno;
-    if (isShortage(error)) rest(error);
+    if (isShortage(error)) pauseAccepting(error);
     return error == ECONNABORTED || error == EINTR || error == EPROTO;
   }
   if (isReserved(socket)) {
     ::close(socket);
-    rest(EMFILE);
+    pauseAccepting(EMFILE);
     return false;
   }
   const auto connection = transport_.make(options_.connection, nullptr);
@@ -158,12 +158,12 @@ bool SocketListener::acceptOne() {
   return true;
 }
 
-void SocketListener::rest(int error) {
-  resting_ = true;
+void SocketListener::pauseAccepting(int error) {
+  isPaused_ = true;
   transport_.log().warn("listener {}: temporarily cannot accept connections: {}", local_.toString(),
                         std::strerror(error));
-  restTimer_ = transport_.loop().schedule(transport_.loop().now() + kRest, [this] {
-    resting_ = false;
+  pauseTimer_ = transport_.loop().schedule(transport_.loop().now() + kAcceptPause, [this] {
+    isPaused_ = false;
     watcher_->wantRead();
   });
 }

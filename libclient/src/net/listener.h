@@ -25,7 +25,7 @@ class SocketListener final : public Listener, public WatchTarget {
 
  private:
   bool acceptOne();
-  void rest(int error);
+  void pauseAccepting(int error);
 
   SocketTransport& transport_;
   const int socket_;
@@ -33,8 +33,8 @@ class SocketListener final : public Listener, public WatchTarget {
   AcceptHandler accept_;
   Endpoint local_;
   std::unique_ptr<Watcher> watcher_;
-  TimerId restTimer_ = 0;
-  bool resting_ = false;
+  TimerId pauseTimer_ = 0;
+  bool isPaused_ = false;
 };
 
 }  // namespace klamm::net

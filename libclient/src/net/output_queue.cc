@@ -36,8 +36,8 @@ Status readRange(const FileRange& range, std::uint64_t skip, std::span<std::byte
 
 }  // namespace
 
-void OutputQueue::push(BufferChain parts) {
-  for (const Part& part : parts.list()) {
+void OutputQueue::push(BufferChain chain) {
+  for (const ChainPart& part : chain.parts()) {
     bytes_ += sizeOf(part);
     parts_.push_back(part);
   }
@@ -64,7 +64,7 @@ Result<std::uint64_t> OutputQueue::writeTo(int socket, std::uint64_t budget, boo
 }
 
 Status OutputQueue::readFiles() {
-  for (Part& part : parts_) {
+  for (ChainPart& part : parts_) {
     const auto* range = std::get_if<FileRange>(&part);
     if (range == nullptr) continue;
     const auto size = static_cast<std::size_t>(range->length);
@@ -81,7 +81,7 @@ std::int64_t OutputQueue::writeSlices(int socket) const {
   std::array<iovec, kSlicesPerWrite> slices;
   std::size_t count = 0;
   bool more = false;  // a file range follows: let the kernel combine it with the slices into full TCP segments
-  for (const Part& part : parts_) {
+  for (const ChainPart& part : parts_) {
     const auto* buffer = std::get_if<Buffer>(&part);
     more = buffer == nullptr;
     if (buffer == nullptr || count == slices.size()) break;

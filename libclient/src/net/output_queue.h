@@ -15,7 +15,7 @@ namespace klamm::net {
 /// lock).
 class OutputQueue {
  public:
-  void push(BufferChain parts);
+  void push(BufferChain chain);
   /// Writes without blocking until the socket is full, the queue is empty or about `budget` bytes are sent (fewer for
   /// many small parts). Returns the bytes written. Uses gather writes for slices and sendfile for file ranges, unless
   /// little is queued. Files may wait for the disk or raise SIGPIPE, so pass `files` = false to stop at the first file
@@ -35,7 +35,7 @@ class OutputQueue {
   [[nodiscard]] std::int64_t writeFile(int socket, std::uint64_t budget) const;
   void drop(std::uint64_t written);
 
-  std::deque<Part> parts_;
+  std::deque<ChainPart> parts_;
   std::uint64_t frontBytesSent_ = 0;
   std::uint64_t bytes_ = 0;
 };

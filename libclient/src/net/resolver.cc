@@ -25,7 +25,7 @@ Result<std::vector<SocketAddress>> lookUpSafely(const LookUp& lookUp, const std:
 
 /// State shared by the lookup thread and the resolver.
 struct Resolver::Lookup {
-  std::pair<std::string, std::uint16_t> what;
+  std::pair<std::string, std::uint16_t> hostAndPort;
   std::vector<Callback> callbacks;  ///< loop thread only
   Mutex mutex;
   Resolver* resolver KLAMM_GUARDED_BY(mutex) = nullptr;  ///< null once the resolver has gone
@@ -33,7 +33,7 @@ struct Resolver::Lookup {
 };
 
 Resolver::~Resolver() {
-  for (auto& [what, lookup] : running_) {
+  for (auto& [hostAndPort, lookup] : running_) {
     MutexLock lock(lookup->mutex);
     lookup->resolver = nullptr;
   }
@@ -44,56 +44,56 @@ void Resolver::resolve(const std::string& host, std::uint16_t port, Callback cal
     callback(std::move(numeric));
     return;
   }
-  auto what = std::pair(host, port);
-  if (const auto at = running_.find(what); at != running_.end()) {
+  auto hostAndPort = std::pair(host, port);
+  if (const auto at = running_.find(hostAndPort); at != running_.end()) {
     at->second->callbacks.push_back(std::move(callback));
     return;
   }
   auto lookup = std::make_shared<Lookup>();
-  lookup->what = what;
+  lookup->hostAndPort = hostAndPort;
   lookup->callbacks.push_back(std::move(callback));
   {
     MutexLock lock(lookup->mutex);
     lookup->resolver = this;
   }
-  running_.emplace(std::move(what), lookup);
+  running_.emplace(std::move(hostAndPort), lookup);
   try {
     startThread([lookup, lookUp = lookUp_] {
-      auto result = lookUpSafely(lookUp, lookup->what.first, lookup->what.second);
+      auto result = lookUpSafely(lookUp, lookup->hostAndPort.first, lookup->hostAndPort.second);
       {
         const MutexLock lock(lookup->mutex);
         lookup->result = std::move(result);
       }
       constexpr std::chrono::milliseconds kUntilMemoryIsFreed{10};
-      while (!report(lookup)) std::this_thread::sleep_for(kUntilMemoryIsFreed);
+      while (!postResult(lookup)) std::this_thread::sleep_for(kUntilMemoryIsFreed);
     }).detach();
   } catch (const std::exception& error) {  // the thread did not start, so later callers must not wait for it
     {
       const MutexLock lock(lookup->mutex);
       lookup->result = fail(ErrorCode::ResolveFailed, error.what());
     }
-    response(lookup);
+    deliverResult(lookup);
   }
 }
 
 /// Posts the result to the loop, unless the resolver is gone. Returns false if out of memory.
-bool Resolver::report(const std::shared_ptr<Lookup>& lookup) noexcept {
+bool Resolver::postResult(const std::shared_ptr<Lookup>& lookup) noexcept {
   const MutexLock lock(lookup->mutex);  // keeps the loop alive during post()
   try {
-    if (lookup->resolver != nullptr) lookup->resolver->loop_.post([lookup] { response(lookup); });
+    if (lookup->resolver != nullptr) lookup->resolver->loop_.post([lookup] { deliverResult(lookup); });
     return true;
   } catch (const std::bad_alloc&) {
     return false;
   }
 }
 
-void Resolver::response(const std::shared_ptr<Lookup>& lookup) {
+void Resolver::deliverResult(const std::shared_ptr<Lookup>& lookup) {
   Result<std::vector<SocketAddress>> result = fail(ErrorCode::ResolveFailed);
   {
     MutexLock lock(lookup->mutex);
     if (lookup->resolver == nullptr) return;
     result = std::move(lookup->result);
-    lookup->resolver->running_.erase(lookup->what);
+    lookup->resolver->running_.erase(lookup->hostAndPort);
   }
   for (Callback& callback : lookup->callbacks) callback(result);
 }

@@ -33,8 +33,8 @@ class Resolver {
 
  private:
   struct Lookup;
-  static bool report(const std::shared_ptr<Lookup>& lookup) noexcept;
-  static void response(const std::shared_ptr<Lookup>& lookup);
+  static bool postResult(const std::shared_ptr<Lookup>& lookup) noexcept;
+  static void deliverResult(const std::shared_ptr<Lookup>& lookup);
 
   Loop& loop_;
   LookUp lookUp_;

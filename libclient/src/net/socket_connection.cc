@@ -55,10 +55,10 @@ void applyOptions(int socket, const SocketOptions& options, const SocketAddress&
 }
 
 SocketConnection::SocketConnection(AsioLoop& loop, ConnectionOptions options,
-                                   std::shared_ptr<ConnectionHandler> handler, Forget forget)
+                                   std::shared_ptr<ConnectionHandler> handler, EndedCallback onEnded)
     : loop_(loop),
       options_(std::move(options)),
-      forget_(std::move(forget)),
+      onEnded_(std::move(onEnded)),
       handler_(std::move(handler)),
       reader_(options_.maxFrame, loop_.framePool()),
       lastActive_(loop.now().time_since_epoch()) {}
@@ -130,7 +130,7 @@ void SocketConnection::attemptFailed(const std::string& why) {
 }
 
 /// Called when a connecting socket becomes writable or fails.
-void SocketConnection::connectEnded() {
+void SocketConnection::finishConnect() {
   int socket = -1;
   {
     MutexLock lock(mutex_);
@@ -275,18 +275,18 @@ void SocketConnection::resumeReading() {
 void SocketConnection::readSome() {
   reading_ = true;
   deliverFrames();  // frames read before a pause
-  Read read = Read::Emptied;
+  ReadStatus read = ReadStatus::Emptied;
   for (int turn = 0; turn < kReadsPerTurn && watcher_ && (handshaking_ || !paused_); ++turn) {
     read = readOnce();
-    if (read == Read::PeerEnded) onEndOfStream();
-    if (read == Read::PeerEnded || read == Read::Ended) break;
+    if (read == ReadStatus::PeerEnded) onEndOfStream();
+    if (read == ReadStatus::PeerEnded || read == ReadStatus::Ended) break;
     deliverFrames();
-    if (read == Read::Emptied) break;
+    if (read == ReadStatus::Emptied) break;
   }
   reading_ = false;
   if (!watcher_ || (paused_ && !handshaking_) || !mayRead()) return;
   // Data already buffered by TLS does not make the socket readable.
-  if (read == Read::Filled && options_.tls)
+  if (read == ReadStatus::Filled && options_.tls)
     loop_.post([self = shared_from_this()] { self->onReadable(); });
   else
     waitForMore();
@@ -303,37 +303,37 @@ void SocketConnection::waitForMore() {
   watcher_->wantRead();
 }
 
-SocketConnection::Read SocketConnection::readOnce() {
+SocketConnection::ReadStatus SocketConnection::readOnce() {
   if (options_.tls) return readTls();
   int socket = -1;
   {
     MutexLock lock(mutex_);
-    if (!readsLocked()) return Read::Ended;
+    if (!readsLocked()) return ReadStatus::Ended;
     socket = socket_;
   }
   return readPlain(socket);
 }
 
 /// A read may complete the handshake or produce output: handshake messages, alerts or key updates.
-SocketConnection::Read SocketConnection::readTls() {
+SocketConnection::ReadStatus SocketConnection::readTls() {
   bool open = false;
   bool handOver = false;
   bool more = false;
   {
     MutexLock lock(mutex_);
-    if (!readsLocked() || !tls_) return Read::Ended;
+    if (!readsLocked() || !tls_) return ReadStatus::Ended;
     const bool before = tls_->engine().established();
     const auto taken = tls_->read(socket_, reader_);
     if (!taken) {
       closeLocked(readFailure(taken.error(), options_));
-      return Read::Ended;
+      return ReadStatus::Ended;
     }
-    if (taken->ended && !handshaking_ && reader_.pending() == 0) return Read::PeerEnded;
+    if (taken->ended && !handshaking_ && reader_.pending() == 0) return ReadStatus::PeerEnded;
     if (taken->ended) {
       closeLocked(reader_.pending() != 0
                       ? Error(ErrorCode::NetworkException, "the peer closed the connection within a frame")
                       : tls_->engine().endOfStream());
-      return Read::Ended;
+      return ReadStatus::Ended;
     }
     if (taken->bytes != 0) touch();
     more = taken->more;
@@ -341,7 +341,7 @@ SocketConnection::Read SocketConnection::readTls() {
     if (!waitingToWrite_ && unsentLocked()) {
       if (auto written = flushLocked(); !written) {
         closeLocked(written.error());
-        return Read::Ended;
+        return ReadStatus::Ended;
       }
       // The read may have released a backlog, whose end only writeSome() reports.
       handOver = waitingToWrite_ = before || unsentLocked();
@@ -353,22 +353,22 @@ SocketConnection::Read SocketConnection::readTls() {
     loop_.cancel(handshakeTimer_);
     opened();
   }
-  return more ? Read::Filled : Read::Emptied;
+  return more ? ReadStatus::Filled : ReadStatus::Emptied;
 }
 
-SocketConnection::Read SocketConnection::readPlain(int socket) {
+SocketConnection::ReadStatus SocketConnection::readPlain(int socket) {
   const auto room = reader_.room();
   const ssize_t count = ::recv(socket, room.data(), room.size(), MSG_DONTWAIT);
   if (count > 0) {
     reader_.received(static_cast<std::size_t>(count));
     touch();
-    return static_cast<std::size_t>(count) == room.size() ? Read::Filled : Read::Emptied;
+    return static_cast<std::size_t>(count) == room.size() ? ReadStatus::Filled : ReadStatus::Emptied;
   }
-  if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return Read::Emptied;
-  if (count == 0 && reader_.pending() == 0) return Read::PeerEnded;
+  if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return ReadStatus::Emptied;
+  if (count == 0 && reader_.pending() == 0) return ReadStatus::PeerEnded;
   close(Error(ErrorCode::NetworkException,
               count < 0 ? systemMessage(errno) : "the peer closed the connection within a frame"));
-  return Read::Ended;
+  return ReadStatus::Ended;
 }
 
 void SocketConnection::onEndOfStream() {
@@ -469,7 +469,7 @@ void SocketConnection::writeSome() {
     }
   }
   if (!connected_) {
-    tunnel_ ? continueTunnel() : connectEnded();
+    tunnel_ ? continueTunnel() : finishConnect();
     return;
   }
   if (handshaking_ && drained) return;
@@ -517,7 +517,7 @@ void SocketConnection::finish() {
   loop_.cancel(handshakeTimer_);
   {
     MutexLock lock(mutex_);
-    if (tls_ && socket_ >= 0) tls_->leave(socket_);
+    if (tls_ && socket_ >= 0) tls_->shutDown(socket_);
   }
   releaseSocket();
   Error reason;
@@ -529,7 +529,7 @@ void SocketConnection::finish() {
   }
   const auto handler = std::move(handler_);
   if (handler) handler->onClosed(*this, reason);
-  if (forget_) forget_(*this);
+  if (onEnded_) onEnded_(*this);
 }
 
 void SocketConnection::abandon() {

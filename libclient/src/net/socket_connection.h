@@ -53,10 +53,10 @@ class SocketConnection final : public Connection,
   };
 
   /// Called when the connection has ended and may be forgotten.
-  using Forget = std::function<void(SocketConnection&)>;
+  using EndedCallback = std::function<void(SocketConnection&)>;
 
   SocketConnection(AsioLoop& loop, ConnectionOptions options, std::shared_ptr<ConnectionHandler> handler,
-                   Forget forget);
+                   EndedCallback onEnded);
   ~SocketConnection() override;
 
   // Setup, on the loop's thread.
@@ -101,7 +101,7 @@ class SocketConnection final : public Connection,
   /// Returns true if all queued data has been written.
   [[nodiscard]] bool sentLocked() const KLAMM_REQUIRES(mutex_);
   void tryNextAddress();
-  void connectEnded();
+  void finishConnect();
   void attemptFailed(const std::string& why);
   /// Gives up the current address, and tries the next.
   void abandonAttempt(const std::string& why);
@@ -116,10 +116,10 @@ class SocketConnection final : public Connection,
   void waitForMore();
   /// The result of a read: more data may be ready, the socket is probably empty, the peer has sent its last frame, or
   /// reading has ended.
-  enum class Read { Filled, Emptied, PeerEnded, Ended };
-  Read readOnce();
-  Read readPlain(int socket);
-  Read readTls();
+  enum class ReadStatus { Filled, Emptied, PeerEnded, Ended };
+  ReadStatus readOnce();
+  ReadStatus readPlain(int socket);
+  ReadStatus readTls();
   void onEndOfStream();
   void deliverFrames();
   void startWriting();
@@ -131,7 +131,7 @@ class SocketConnection final : public Connection,
 
   AsioLoop& loop_;
   const ConnectionOptions options_;
-  Forget forget_;
+  EndedCallback onEnded_;
 
   // Loop thread only.
   std::shared_ptr<ConnectionHandler> handler_;

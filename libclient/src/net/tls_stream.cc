@@ -28,32 +28,33 @@ Result<std::unique_ptr<TlsStream>> TlsStream::make(std::shared_ptr<const TlsCont
   return std::unique_ptr<TlsStream>(new TlsStream(std::move(engine), role));
 }
 
-Result<TlsStream::Taken> TlsStream::read(int socket, FrameReader& reader) {
-  Taken taken;
+Result<TlsStream::ReadResult> TlsStream::read(int socket, FrameReader& reader) {
+  ReadResult result;
   if (engine_->peerClosed()) {
-    taken.ended = true;
-    return taken;
+    result.ended = true;
+    return result;
   }
   KLAMM_TRY(checkWaiting());
-  if (!left_) {
+  if (!hasUnreadInput_) {
     std::array<std::byte, kBytesPerRead> cipher;
     const ssize_t count = ::recv(socket, cipher.data(), cipher.size(), MSG_DONTWAIT);
     if (count < 0) {
-      if (wouldBlock(errno)) return taken;
+      if (wouldBlock(errno)) return result;
       if (errno == ECONNRESET && !engine_->flowing()) return fail(engine_->endOfStream());
       return fail(ErrorCode::NetworkException, std::strerror(errno));
     }
     if (count == 0) {
-      taken.ended = true;
-      return taken;
+      result.ended = true;
+      return result;
     }
-    taken.bytes = static_cast<std::size_t>(count);
-    taken.more = taken.bytes == cipher.size();
-    KLAMM_TRY(engine_->received({cipher.data(), taken.bytes}));
+    result.bytes = static_cast<std::size_t>(count);
+    result.more = result.bytes == cipher.size();
+    KLAMM_TRY(engine_->received({cipher.data(), result.bytes}));
   }
   if (engine_->established()) KLAMM_TRY(decrypt(reader));
-  taken.more = taken.more || left_ || engine_->peerClosed();  // report the end only after delivering the data
-  return taken;
+  result.more =
+      result.more || hasUnreadInput_ || engine_->peerClosed();  // report the end only after delivering the data
+  return result;
 }
 
 Status TlsStream::checkWaiting() const {
@@ -62,10 +63,10 @@ Status TlsStream::checkWaiting() const {
 }
 
 Status TlsStream::decrypt(FrameReader& reader) {
-  left_ = false;
+  hasUnreadInput_ = false;
   while (!engine_->peerClosed()) {
     if (reader.full()) {
-      left_ = true;
+      hasUnreadInput_ = true;
       return {};
     }
     KLAMM_TRY_ASSIGN(const std::size_t count, engine_->read(reader.room()));
@@ -78,10 +79,10 @@ Status TlsStream::decrypt(FrameReader& reader) {
 
 Result<std::uint64_t> TlsStream::write(int socket, OutputQueue& queue, std::uint64_t budget, bool files) {
   std::uint64_t total = 0;
-  while (!dead_) {
+  while (!hasWriteFailed_) {
     KLAMM_TRY_ASSIGN(const std::uint64_t sent, sendWaiting(socket));
     total += sent;
-    if (waits() || !engine_->established() || queue.empty() || total >= budget) break;
+    if (hasWaitingBytes() || !engine_->established() || queue.empty() || total >= budget) break;
     const std::uint64_t before = queue.bytes();
     KLAMM_TRY(encryptSome(queue, files));
     if (queue.bytes() == before) break;  // stopped at a file range, which another thread must read
@@ -100,7 +101,7 @@ Result<std::uint64_t> TlsStream::sendWaiting(int socket) {
     if (count < 0) {
       if (role_ == TlsRole::Server || engine_->flowing())
         return fail(ErrorCode::NetworkException, std::strerror(errno));
-      dead_ = true;
+      hasWriteFailed_ = true;
       break;
     }
     engine_->sent(static_cast<std::size_t>(count));
@@ -120,7 +121,7 @@ Status TlsStream::encryptSome(OutputQueue& queue, bool files) {
   return {};
 }
 
-void TlsStream::leave(int socket) {
+void TlsStream::shutDown(int socket) {
   const bool orderly = engine_->established() && engine_->toSend().empty();
   if (orderly) engine_->sendCloseNotify();
   (void)sendWaiting(socket);

@@ -28,7 +28,7 @@ struct Watcher::State {
 };
 
 /// Shared with pending reactor waits, which may complete after the watcher is destroyed.
-struct Watcher::Life {
+struct Watcher::PendingWaits {
   WatchTarget* target;
   bool reading = false;
   bool writing = false;
@@ -48,29 +48,29 @@ Result<std::unique_ptr<Watcher>> Watcher::watch(AsioLoop& loop, int descriptor, 
 }
 
 Watcher::Watcher(std::unique_ptr<State> state, WatchTarget& target)
-    : state_(std::move(state)), life_(std::make_shared<Life>(Life{&target})) {}
+    : state_(std::move(state)), waits_(std::make_shared<PendingWaits>(PendingWaits{&target})) {}
 
 Watcher::~Watcher() {
-  life_->target = nullptr;
+  waits_->target = nullptr;
   state_->descriptor.release();
 }
 
 void Watcher::wantRead() {
-  if (life_->reading) return;
-  if (state_->watchesWriting && !life_->writing) state_->forgetWriting();
-  life_->reading = true;
-  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_read, [life = life_](const asio::error_code&) {
-    life->reading = false;
-    if (life->target != nullptr) life->target->onReadable();
+  if (waits_->reading) return;
+  if (state_->watchesWriting && !waits_->writing) state_->forgetWriting();
+  waits_->reading = true;
+  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_read, [waits = waits_](const asio::error_code&) {
+    waits->reading = false;
+    if (waits->target != nullptr) waits->target->onReadable();
   });
 }
 
 void Watcher::wantWrite() {
-  if (life_->writing) return;
-  life_->writing = state_->watchesWriting = true;
-  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_write, [life = life_](const asio::error_code&) {
-    life->writing = false;
-    if (life->target != nullptr) life->target->onWritable();
+  if (waits_->writing) return;
+  waits_->writing = state_->watchesWriting = true;
+  state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_write, [waits = waits_](const asio::error_code&) {
+    waits->writing = false;
+    if (waits->target != nullptr) waits->target->onWritable();
   });
 }
 

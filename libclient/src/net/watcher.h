@@ -33,10 +33,10 @@ class Watcher {
 
  private:
   struct State;
-  struct Life;
+  struct PendingWaits;
   Watcher(std::unique_ptr<State> state, WatchTarget& target);
   std::unique_ptr<State> state_;
-  std::shared_ptr<Life> life_;
+  std::shared_ptr<PendingWaits> waits_;
 };
 
 }  // namespace klamm::net

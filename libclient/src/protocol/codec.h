@@ -57,16 +57,16 @@ template <class M>
 /// does not exist or cannot represent a value. The error names the message, field and version.
 template <class M>
 [[nodiscard]] Result<BufferChain> encode(const M& message, std::int16_t version) {
-  const Encodable one{asMessage(message), version};
-  return encodeAll({&one, 1});
+  const Encodable encodable{asMessage(message), version};
+  return encodeAll({&encodable, 1});
 }
 
 /// Encodes a message into a single slice, for storage.
 template <class M>
 [[nodiscard]] Result<Buffer> encodeToBuffer(const M& message, std::int16_t version) {
-  const Encodable one{asMessage(message), version};
-  KLAMM_TRY_ASSIGN(const BufferChain parts, encodeAll({&one, 1}, {.contiguous = true}));
-  return parts.buffer();
+  const Encodable encodable{asMessage(message), version};
+  KLAMM_TRY_ASSIGN(const BufferChain chain, encodeAll({&encodable, 1}, {.contiguous = true}));
+  return chain.buffer();
 }
 
 template <class M>

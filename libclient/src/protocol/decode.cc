@@ -30,12 +30,13 @@ class Decoder final : public Visitor {
         at_(frame.data()),
         end_(frame.data() + frame.size()),
         memoryLeft_(memoryAllowed(frame.size())),
-        mostEntries_(info.kind == MessageKind::Request ? maxEntries : std::numeric_limits<std::uint64_t>::max()),
-        entriesLeft_(mostEntries_) {}
+        maxEntries_(info.kind == MessageKind::Request ? maxEntries : std::numeric_limits<std::uint64_t>::max()),
+        entriesLeft_(maxEntries_) {}
 
   Result<std::size_t> message(void* object) {
     if (!info_.versions.contains(version_)) {
-      return tl::unexpected<Error>(Error(ErrorCode::UnsupportedVersion, head() + ": the version is not supported"));
+      return tl::unexpected<Error>(
+          Error(ErrorCode::UnsupportedVersion, messageName() + ": the version is not supported"));
     }
     body({object, info_.ops});
     if (failed_) return tl::unexpected<Error>(std::move(error_));
@@ -44,7 +45,7 @@ class Decoder final : public Visitor {
 
  protected:
   std::int64_t number(const Field& f, NumberKind kind, std::int64_t current) override {
-    if (!carried(f)) return current;
+    if (!isNext(f)) return current;
     switch (kind) {
       case NumberKind::Bool:
         return fixed<std::int8_t>(f) != 0 ? 1 : 0;
@@ -66,33 +67,33 @@ class Decoder final : public Visitor {
     return current;
   }
   void float64(const Field& f, double& value) override {
-    if (carried(f)) value = std::bit_cast<double>(fixed<std::int64_t>(f));
+    if (isNext(f)) value = std::bit_cast<double>(fixed<std::int64_t>(f));
   }
   void uuid(const Field& f, Uuid& value) override {
-    if (!carried(f)) return;
+    if (!isNext(f)) return;
     value.high = static_cast<std::uint64_t>(fixed<std::int64_t>(f));
     value.low = static_cast<std::uint64_t>(fixed<std::int64_t>(f));
   }
   void text(const Field& f, std::string& value) override {
-    if (!carried(f)) return;
-    const BytesView view = taken(f, textLength(f));
+    if (!isNext(f)) return;
+    const BytesView view = readBytes(f, textLength(f));
     if (!failed_) assign(f, asText(view), value);
   }
   void nullableText(const Field& f, std::optional<std::string>& value) override {
-    if (!carried(f)) return;
+    if (!isNext(f)) return;
     const std::int64_t length = textLength(f);
     if (length == kNull) {
       value.reset();
       return;
     }
-    const BytesView view = taken(f, length);
+    const BytesView view = readBytes(f, length);
     if (!failed_) assign(f, asText(view), value.emplace());
   }
   void bytes(const Field& f, Buffer& value) override {
-    if (carried(f)) value = slice(f, lengthOf<std::int32_t>(f));
+    if (isNext(f)) value = slice(f, lengthOf<std::int32_t>(f));
   }
   void nullableBytes(const Field& f, std::optional<Buffer>& value) override {
-    if (!carried(f)) return;
+    if (!isNext(f)) return;
     const std::int64_t length = lengthOf<std::int32_t>(f);
     if (length == kNull) {
       value.reset();
@@ -101,27 +102,27 @@ class Decoder final : public Visitor {
     value = slice(f, length);
   }
   void records(const Field& f, std::optional<BufferChain>& value) override {
-    if (!carried(f)) return;
+    if (!isNext(f)) return;
     const std::int64_t length = lengthOf<std::int32_t>(f);
     if (length == kNull) {
       value.reset();
       return;
     }
-    if (length > 0) charge(f, heapBytes(sizeof(Part)));
+    if (length > 0) charge(f, heapBytes(sizeof(ChainPart)));
     value = BufferChain(slice(f, length));
   }
   Presence array(const Field& f, MutableArray value, bool) override {
-    if (!carried(f)) return Presence::Absent;
+    if (!isNext(f)) return Presence::Absent;
     const std::int64_t claimed = lengthOf<std::int32_t>(f);
     if (failed_) return Presence::Absent;
     if (claimed == kNull) return Presence::Null;
     const auto count = static_cast<std::size_t>(claimed);
     if (count > remaining()) {
-      fault(f, "claims " + std::to_string(count) + " elements, " + std::to_string(remaining()) + " bytes remain");
+      setError(f, "claims " + std::to_string(count) + " elements, " + std::to_string(remaining()) + " bytes remain");
       return Presence::Absent;
     }
     if (count > entriesLeft_) {
-      fault(f, "lists too many entries: " + std::to_string(mostEntries_) + " are allowed in a request");
+      setError(f, "lists too many entries: " + std::to_string(maxEntries_) + " are allowed in a request");
       return Presence::Absent;
     }
     entriesLeft_ -= count;
@@ -139,7 +140,7 @@ class Decoder final : public Visitor {
     return Presence::Present;
   }
   Presence structure(const Field& f, MutableStruct value, bool) override {
-    if (!carried(f)) return Presence::Absent;
+    if (!isNext(f)) return Presence::Absent;
     if (f.nullable.contains(version_) && !present(f)) return Presence::Null;
     path_.push(f);
     body(value);
@@ -159,12 +160,12 @@ class Decoder final : public Visitor {
   [[nodiscard]] std::size_t remaining() const noexcept { return static_cast<std::size_t>(end_ - at_); }
 
   /// Returns true if the field's bytes come next in the input.
-  [[nodiscard]] bool carried(const Field& f) {
+  [[nodiscard]] bool isNext(const Field& f) {
     if (failed_) return false;
     if (!tags_.reading) return f.versions.contains(version_) && !f.tagged.contains(version_);
     if (f.tag != tags_.wanted) return false;
     if (!f.tagged.contains(version_)) {  // not treated as an unknown tag; Kafka rejects it too
-      fault(f, "tag " + std::to_string(f.tag) + " is not valid for version " + std::to_string(version_));
+      setError(f, "tag " + std::to_string(f.tag) + " is not valid for version " + std::to_string(version_));
       return false;
     }
     tags_.found = true;
@@ -175,7 +176,7 @@ class Decoder final : public Visitor {
   T fixed(const Field& f) {
     if (failed_) return 0;
     if (remaining() < sizeof(T)) {
-      fault(f, "needs " + std::to_string(sizeof(T)) + " bytes, " + std::to_string(remaining()) + " remain");
+      setError(f, "needs " + std::to_string(sizeof(T)) + " bytes, " + std::to_string(remaining()) + " remain");
       return 0;
     }
     const T value = loadBigEndian<T>(at_);
@@ -188,7 +189,7 @@ class Decoder final : public Visitor {
     ByteReader reader({at_, remaining()});
     const auto value = reader.readVarint32();
     if (!value) {
-      fault(f, remaining() < 5 ? "the data ends inside a varint" : "a varint of more than 32 bits");
+      setError(f, remaining() < 5 ? "the data ends inside a varint" : "a varint of more than 32 bits");
       return 0;
     }
     at_ += reader.position();
@@ -207,7 +208,8 @@ class Decoder final : public Visitor {
     if (failed_ || length >= 0) return failed_ ? 0 : length;
     if (length == kNull && f.nullable.contains(version_)) return kNull;
     at_ = start;
-    fault(f, length == kNull ? "is null, which this version does not allow" : "has length " + std::to_string(length));
+    setError(f,
+             length == kNull ? "is null, which this version does not allow" : "has length " + std::to_string(length));
     return 0;
   }
   std::int64_t textLength(const Field& f) {
@@ -215,15 +217,15 @@ class Decoder final : public Visitor {
     const std::int64_t length = lengthOf<std::int16_t>(f);
     if (length <= std::numeric_limits<std::int16_t>::max()) return length;
     at_ = start;
-    fault(f, "is a string of " + std::to_string(length) + " bytes; 32767 are allowed");
+    setError(f, "is a string of " + std::to_string(length) + " bytes; 32767 are allowed");
     return 0;
   }
 
   /// Charges an allocation to the message's memory budget. Fails the decode if it exceeds the budget.
   bool charge(const Field& f, std::uint64_t bytes) {
     if (failed_ || bytes > memoryLeft_) {
-      fault(f, "needs more memory than the " + std::to_string(memoryAllowed(frame_.size())) +
-                   " bytes that a message of " + std::to_string(frame_.size()) + " bytes may use");
+      setError(f, "needs more memory than the " + std::to_string(memoryAllowed(frame_.size())) +
+                      " bytes that a message of " + std::to_string(frame_.size()) + " bytes may use");
       return false;
     }
     memoryLeft_ -= bytes;
@@ -241,11 +243,11 @@ class Decoder final : public Visitor {
     }
   }
 
-  BytesView taken(const Field& f, std::int64_t length) {
+  BytesView readBytes(const Field& f, std::int64_t length) {
     if (failed_) return {};
     const auto size = static_cast<std::size_t>(length);
     if (size > remaining()) {
-      fault(f, "claims " + std::to_string(size) + " bytes, " + std::to_string(remaining()) + " remain");
+      setError(f, "claims " + std::to_string(size) + " bytes, " + std::to_string(remaining()) + " remain");
       return {};
     }
     const BytesView view{at_, size};
@@ -253,7 +255,7 @@ class Decoder final : public Visitor {
     return view;
   }
   Buffer slice(const Field& f, std::int64_t length) {
-    const BytesView view = taken(f, length);
+    const BytesView view = readBytes(f, length);
     return failed_ ? Buffer() : frame_.slice(static_cast<std::size_t>(view.data() - begin_), view.size());
   }
 
@@ -273,18 +275,18 @@ class Decoder final : public Visitor {
       const std::uint32_t tag = varint(kTags);
       if (!failed_ && tag <= previous) {
         at_ = start;
-        fault(kTags, "tag " + std::to_string(tag) + " comes after tag " + std::to_string(previous));
+        setError(kTags, "tag " + std::to_string(tag) + " comes after tag " + std::to_string(previous));
         return;
       }
       previous = tag;
       const std::uint32_t size = varint(kTags);
-      const BytesView data = taken(kTags, size);
-      if (!failed_) oneTag(value, tag, data);
+      const BytesView data = readBytes(kTags, size);
+      if (!failed_) readTaggedField(value, tag, data);
     }
   }
 
   /// Decodes a known tag by rewinding into `data`, which was already skipped. Stores an unknown tag as is.
-  void oneTag(MutableStruct value, std::uint32_t tag, BytesView data) {
+  void readTaggedField(MutableStruct value, std::uint32_t tag, BytesView data) {
     static constexpr Field kTag{.name = "(tagged field)"};
     const std::byte* const after = at_;
     if (value.ops->writeTagged != nullptr) {
@@ -295,8 +297,8 @@ class Decoder final : public Visitor {
       const bool found = std::exchange(tags_, {}).found;
       if (failed_) return;
       if (found && at_ != after) {
-        fault(kTag,
-              "tag " + std::to_string(tag) + " is " + std::to_string(after - at_) + " bytes longer than its value");
+        setError(kTag,
+                 "tag " + std::to_string(tag) + " is " + std::to_string(after - at_) + " bytes longer than its value");
         return;
       }
       end_ = end;
@@ -308,13 +310,14 @@ class Decoder final : public Visitor {
     value.ops->unknownTaggedFields(value.object)->push_back({tag, frame_.slice(offset, data.size())});
   }
 
-  [[nodiscard]] std::string head() const { return std::string(info_.name) + " v" + std::to_string(version_); }
-  void fault(const Field& f, const std::string& why) {
+  [[nodiscard]] std::string messageName() const { return std::string(info_.name) + " v" + std::to_string(version_); }
+  void setError(const Field& f, const std::string& why) {
     if (failed_) return;
     failed_ = true;
     const ErrorCode code =
         info_.kind == MessageKind::Request ? ErrorCode::InvalidRequest : ErrorCode::MalformedResponse;
-    error_ = Error(code, head() + ": field " + path_.to(f) + " at byte " + std::to_string(position()) + ": " + why);
+    error_ =
+        Error(code, messageName() + ": field " + path_.to(f) + " at byte " + std::to_string(position()) + ": " + why);
   }
 
   const MessageInfo& info_;
@@ -327,7 +330,7 @@ class Decoder final : public Visitor {
   FieldPath path_;
   Error error_;
   std::uint64_t memoryLeft_;
-  const std::uint64_t mostEntries_;
+  const std::uint64_t maxEntries_;
   std::uint64_t entriesLeft_;
   TagState tags_;
   bool failed_ = false;

@@ -15,7 +15,7 @@ constexpr std::uint64_t kMaxMessage = std::numeric_limits<std::int32_t>::max();
 
 /// First pass: computes sizes and checks that the version can represent the values. Records the sizes of tagged fields
 /// in visit order, because the second pass must write them before the values.
-class Sizing {
+class SizeSink {
  public:
   static constexpr bool kMeasures = true;
   void number(NumberKind kind, std::int64_t) noexcept { size_ += widthOf(kind); }
@@ -47,10 +47,10 @@ class Sizing {
 ///
 ///     memory   |====a====|==b==|        with payload P spliced in after a
 ///     result   a  P  b
-class Writing {
+class WriteSink {
  public:
   static constexpr bool kMeasures = false;
-  Writing(std::size_t contiguous, std::vector<std::uint32_t> sizes) : sizes_(std::move(sizes)) {
+  WriteSink(std::size_t contiguous, std::vector<std::uint32_t> sizes) : sizes_(std::move(sizes)) {
     auto memory = allocateShared(contiguous);
     at_ = memory.get();
     const BytesView view{memory.get(), contiguous};
@@ -81,22 +81,22 @@ class Writing {
   }
   void splice(const BufferChain& payload) {
     cut();
-    parts_.add(payload);
+    chain_.add(payload);
   }
   void splice(const Buffer& payload) {
     cut();
-    parts_.add(Part(payload));
+    chain_.add(ChainPart(payload));
   }
   [[nodiscard]] std::uint32_t nextSize() noexcept { return sizes_[nextSize_++]; }
   [[nodiscard]] BufferChain take() && {
     cut();
-    return std::move(parts_);
+    return std::move(chain_);
   }
 
  private:
   void cut() {
     const auto end = static_cast<std::size_t>(at_ - memory_.data());
-    parts_.add(Part(memory_.slice(done_, end - done_)));
+    chain_.add(ChainPart(memory_.slice(done_, end - done_)));
     done_ = end;
   }
 
@@ -105,17 +105,17 @@ class Writing {
   std::size_t done_ = 0;
   std::vector<std::uint32_t> sizes_;
   std::size_t nextSize_ = 0;
-  BufferChain parts_;
+  BufferChain chain_;
 };
 
-[[nodiscard]] bool isSmallMemory(const BufferChain& parts) noexcept {
-  for (const Part& part : parts.list()) {
+[[nodiscard]] bool isSmallMemory(const BufferChain& chain) noexcept {
+  for (const ChainPart& part : chain.parts()) {
     if (!std::holds_alternative<Buffer>(part)) return false;
   }
-  return parts.size() < kSpliceFrom;
+  return chain.size() < kSpliceFrom;
 }
 
-/// Walks a message in wire order and gives the pieces to a Sizing or a Writing. Threading: one thread.
+/// Walks a message in wire order and gives the pieces to a SizeSink or a Writing. Threading: one thread.
 template <class Sink>
 class WireVisitor final : public ConstVisitor {
  public:
@@ -291,9 +291,9 @@ class WireVisitor final : public ConstVisitor {
       sink_.number(Classic, value);
   }
 
-  void payload(const Field& f, const BufferChain& parts) {
-    if (!contiguous_ && !isSmallMemory(parts)) return sink_.splice(parts);
-    for (const Part& part : parts.list()) {
+  void payload(const Field& f, const BufferChain& chain) {
+    if (!contiguous_ && !isSmallMemory(chain)) return sink_.splice(chain);
+    for (const ChainPart& part : chain.parts()) {
       if (const auto* buffer = std::get_if<Buffer>(&part))
         sink_.raw(*buffer);
       else
@@ -326,8 +326,8 @@ class WireVisitor final : public ConstVisitor {
   bool failed_ = false;
 };
 
-Status measure(std::span<const Encodable> messages, bool contiguous, Sizing& sizing) {
-  WireVisitor<Sizing> visitor(sizing, contiguous);
+Status measure(std::span<const Encodable> messages, bool contiguous, SizeSink& sizing) {
+  WireVisitor<SizeSink> visitor(sizing, contiguous);
   for (const Encodable& encodable : messages) visitor.message(encodable);
   KLAMM_TRY(std::move(visitor).status());
   if (sizing.total() > kMaxMessage) {
@@ -340,21 +340,21 @@ Status measure(std::span<const Encodable> messages, bool contiguous, Sizing& siz
 }  // namespace
 
 Result<std::uint64_t> encodedSize(ConstMessage message, std::int16_t version) {
-  const Encodable one{message, version};
-  Sizing sizing;
-  KLAMM_TRY(measure({&one, 1}, false, sizing));
+  const Encodable encodable{message, version};
+  SizeSink sizing;
+  KLAMM_TRY(measure({&encodable, 1}, false, sizing));
   return sizing.total();
 }
 
 Result<BufferChain> encodeAll(std::span<const Encodable> messages, const EncodeOptions& options) {
-  Sizing sizing;
+  SizeSink sizing;
   sizing.raw(options.prefix);
   KLAMM_TRY(measure(messages, options.contiguous, sizing));
   const std::size_t contiguous = sizing.contiguous() + (options.sizePrefix ? sizeof(std::int32_t) : 0);
-  Writing writing(contiguous, sizing.takeSizes());
+  WriteSink writing(contiguous, sizing.takeSizes());
   if (options.sizePrefix) writing.number(NumberKind::Int32, static_cast<std::int64_t>(sizing.total()));
   writing.raw(options.prefix);
-  WireVisitor<Writing> visitor(writing, options.contiguous);
+  WireVisitor<WriteSink> visitor(writing, options.contiguous);
   for (const Encodable& encodable : messages) visitor.message(encodable);
   return std::move(writing).take();
 }

@@ -35,14 +35,15 @@ std::string_view withoutPatch(std::string_view release) {
 }  // namespace
 
 const FeatureLevel* Feature::find(std::int16_t level) const noexcept {
-  const auto at = std::find_if(levels.begin(), levels.end(), [level](const auto& one) { return one.level == level; });
+  const auto at =
+      std::find_if(levels.begin(), levels.end(), [level](const auto& entry) { return entry.level == level; });
   return at == levels.end() ? nullptr : &*at;
 }
 
 std::int16_t Feature::defaultLevel(std::int16_t metadataVersion) const noexcept {
   std::int16_t level = 0;
-  for (const FeatureLevel& one : levels)
-    if (one.since <= metadataVersion) level = one.level;
+  for (const FeatureLevel& entry : levels)
+    if (entry.since <= metadataVersion) level = entry.level;
   return level;
 }
 

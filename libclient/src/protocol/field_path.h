@@ -17,11 +17,11 @@ class FieldPath {
   static constexpr std::size_t kNoIndex = static_cast<std::size_t>(-1);
 
   void push(const Field& field) noexcept {
-    if (depth_ < kMaxDepth) steps_[depth_] = {&field, kNoIndex};
+    if (depth_ < kMaxDepth) elements_[depth_] = {&field, kNoIndex};
     ++depth_;
   }
   void setIndex(std::size_t index) noexcept {
-    if (depth_ <= kMaxDepth) steps_[depth_ - 1].index = index;
+    if (depth_ <= kMaxDepth) elements_[depth_ - 1].index = index;
   }
   void pop() noexcept { --depth_; }
 
@@ -29,10 +29,10 @@ class FieldPath {
   [[nodiscard]] std::string to(const Field& last) const {
     std::string text;
     for (std::size_t i = 0; i < depth_ && i < kMaxDepth; ++i) {
-      if (steps_[i].field->name.empty()) continue;
+      if (elements_[i].field->name.empty()) continue;
       if (!text.empty()) text += '.';
-      text += steps_[i].field->name;
-      if (steps_[i].index != kNoIndex) text.append("[").append(std::to_string(steps_[i].index)).append("]");
+      text += elements_[i].field->name;
+      if (elements_[i].index != kNoIndex) text.append("[").append(std::to_string(elements_[i].index)).append("]");
     }
     if (last.name.empty()) return text;
     if (!text.empty()) text += '.';
@@ -40,11 +40,11 @@ class FieldPath {
   }
 
  private:
-  struct Step {
+  struct Element {
     const Field* field = nullptr;
     std::size_t index = kNoIndex;
   };
-  std::array<Step, kMaxDepth> steps_{};
+  std::array<Element, kMaxDepth> elements_{};
   std::size_t depth_ = 0;
 };
 

@@ -17,9 +17,9 @@ Result<std::int16_t> storedPrefix(BytesView bytes) {
 Result<Buffer> encodeStored(ConstMessage message, std::int16_t prefix, std::int16_t version) {
   std::array<std::byte, sizeof(std::int16_t)> bytes;
   storeBigEndian(bytes.data(), prefix);
-  const Encodable one{message, version};
-  KLAMM_TRY_ASSIGN(const BufferChain parts, encodeAll({&one, 1}, {.prefix = bytes, .contiguous = true}));
-  return parts.buffer();
+  const Encodable encodable{message, version};
+  KLAMM_TRY_ASSIGN(const BufferChain chain, encodeAll({&encodable, 1}, {.prefix = bytes, .contiguous = true}));
+  return chain.buffer();
 }
 
 Result<Buffer> encodeMetadataFrame(ConstMessage message, std::int16_t version) {
@@ -27,9 +27,10 @@ Result<Buffer> encodeMetadataFrame(ConstMessage message, std::int16_t version) {
   std::byte* end = storeVarint(bytes.data(), kMetadataFrameVersion);
   end = storeVarint(end, static_cast<std::uint64_t>(message.info->key));
   end = storeVarint(end, static_cast<std::uint64_t>(version));
-  const Encodable one{message, version};
-  KLAMM_TRY_ASSIGN(const BufferChain parts, encodeAll({&one, 1}, {.prefix = {bytes.data(), end}, .contiguous = true}));
-  return parts.buffer();
+  const Encodable encodable{message, version};
+  KLAMM_TRY_ASSIGN(const BufferChain chain,
+                   encodeAll({&encodable, 1}, {.prefix = {bytes.data(), end}, .contiguous = true}));
+  return chain.buffer();
 }
 
 Result<MetadataFrame> parseMetadataFrame(const Buffer& bytes) {

@@ -59,15 +59,15 @@ RecordReader::Run RecordReader::pass(std::int64_t from, std::size_t limit) noexc
   Run run;
   const std::byte* const end = bytes_.data() + bytes_.size();
   constexpr std::ptrdiff_t kAhead = 1024;  // prefetch, because another core read these bytes from the socket
-  Outline outline;
+  RecordSummary summary;
   while (!damaged_ && remaining_ > 0 && static_cast<std::size_t>(run.count) < limit) {
     if (end - at_ > kAhead) __builtin_prefetch(at_ + kAhead);
-    const std::byte* const next = passRecord(at_, end, outline);
-    disordered_ = next != nullptr && (outline.offsetDelta <= lastPassed_ || outline.offsetDelta > lastOffsetDelta_);
+    const std::byte* const next = scanRecord(at_, end, summary);
+    disordered_ = next != nullptr && (summary.offsetDelta <= lastScanned_ || summary.offsetDelta > lastOffsetDelta_);
     damaged_ = next == nullptr || disordered_;
     if (damaged_) break;
-    lastPassed_ = outline.offsetDelta;
-    const std::int64_t offset = baseOffset_ + outline.offsetDelta;
+    lastScanned_ = summary.offsetDelta;
+    const std::int64_t offset = baseOffset_ + summary.offsetDelta;
     if (offset >= from) {
       if (run.count == 0) run.first = at_;
       ++run.count;

@@ -52,7 +52,7 @@ class RecordReader {
   std::int32_t remaining_ = 0;
   bool damaged_ = false;
   bool disordered_ = false;
-  std::int32_t lastPassed_ = -1;  ///< offset delta of the last record that pass() checked
+  std::int32_t lastScanned_ = -1;  ///< offset delta of the last record that pass() checked
   std::int32_t lastOffsetDelta_ = 0;
   std::int64_t baseOffset_ = 0;
   std::int64_t baseTimestamp_ = 0;

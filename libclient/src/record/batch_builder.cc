@@ -28,7 +28,7 @@ std::int16_t attributesOf(const BatchFields& fields) noexcept {
 /// Writes `header`, with the CRC of the whole batch, to `to`. The first of `batch` starts there.
 void storeWithCrc(BatchHeader header, std::byte* to, const BufferChain& batch) noexcept {
   header.store(to);
-  const std::vector<Part>& parts = batch.list();
+  const std::vector<ChainPart>& parts = batch.parts();
   header.crc = computeCrc(*std::get_if<Buffer>(&parts.front()));
   for (std::size_t at = 1; at < parts.size(); ++at) header.crc = crc32c(*std::get_if<Buffer>(&parts[at]), header.crc);
   header.store(to);
@@ -164,8 +164,8 @@ Buffer BatchBuilder::copy(CompressionType codec) const {
 Result<BufferChain> BatchBuilder::closeAsChain(const BatchFields& fields, CompressionRatio* observed) {
   KLAMM_TRY(compressToClose(fields, observed));
   BufferChain parts;
-  for (const Buffer& bytes : filled_) parts.add(Part(bytes));
-  parts.add(Part(Buffer(memory_.bytes, {memory_.bytes.get(), size_ - start_})));
+  for (const Buffer& bytes : filled_) parts.add(ChainPart(bytes));
+  parts.add(ChainPart(Buffer(memory_.bytes, {memory_.bytes.get(), size_ - start_})));
   // Nobody else has seen these bytes yet.
   std::byte* const first = filled_.empty() ? memory_.bytes.get() : const_cast<std::byte*>(filled_.front().data());
   storeWithCrc(headerFor(fields), first, parts);
@@ -196,7 +196,7 @@ Buffer controlBatch(ControlRecordType type, BytesView value, std::int64_t timest
 
 BufferChain withProducerState(const BufferChain& batch, std::int64_t producerId, std::int16_t epoch,
                               std::int32_t baseSequence) {
-  const std::vector<Part>& parts = batch.list();
+  const std::vector<ChainPart>& parts = batch.parts();
   const Buffer& first = std::get<Buffer>(parts.front());
   BatchHeader header = BatchHeader::parse(first).value_or(BatchHeader());  // the batch is our own
   header.producerId = producerId;
@@ -204,17 +204,17 @@ BufferChain withProducerState(const BufferChain& batch, std::int64_t producerId,
   header.baseSequence = baseSequence;
   const BatchMemory memory = BatchMemory::allocate(BatchHeader::kSize);
   BufferChain changed(Buffer(memory.bytes, {memory.bytes.get(), memory.capacity}));
-  changed.add(Part(first.slice(BatchHeader::kSize)));
+  changed.add(ChainPart(first.slice(BatchHeader::kSize)));
   for (std::size_t at = 1; at < parts.size(); ++at) changed.add(parts[at]);
   storeWithCrc(header, memory.bytes.get(), changed);
   return changed;
 }
 
 Buffer joined(const BufferChain& batch) {
-  if (batch.list().size() < 2) return batch.buffer();
+  if (batch.parts().size() < 2) return batch.buffer();
   std::vector<std::byte> bytes;
   bytes.reserve(batch.size());
-  for (const Part& part : batch.list()) {
+  for (const ChainPart& part : batch.parts()) {
     const BytesView more = std::get<Buffer>(part);
     bytes.insert(bytes.end(), more.begin(), more.end());
   }

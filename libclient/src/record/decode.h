@@ -45,7 +45,8 @@ template <int MaxBytes>
 
 /// Like readUnsigned(), without bounds checks. MaxBytes bytes must be readable.
 template <int MaxBytes>
-[[nodiscard]] [[gnu::always_inline]] inline bool readUnsignedOpen(const std::byte*& at, std::uint64_t& value) noexcept {
+[[nodiscard]] [[gnu::always_inline]] inline bool readUnsignedUnchecked(const std::byte*& at,
+                                                                       std::uint64_t& value) noexcept {
   static_assert(MaxBytes >= 3);
   const auto byte = [&at](int i) { return static_cast<std::uint64_t>(at[i]); };
   if (byte(0) < 0x80) {
@@ -68,9 +69,10 @@ template <int MaxBytes>
   at = cursor.at;
   return true;
 }
-[[nodiscard]] [[gnu::always_inline]] inline bool readInt32Open(const std::byte*& at, std::int32_t& value) noexcept {
+[[nodiscard]] [[gnu::always_inline]] inline bool readInt32Unchecked(const std::byte*& at,
+                                                                    std::int32_t& value) noexcept {
   std::uint64_t raw = 0;
-  if (!readUnsignedOpen<5>(at, raw)) return false;
+  if (!readUnsignedUnchecked<5>(at, raw)) return false;
   value = static_cast<std::int32_t>(unzigzag(raw & 0xFFFFFFFFU));
   return true;
 }
@@ -112,24 +114,24 @@ template <int MaxBytes>
 }
 
 /// The fields kept when a record is skipped.
-struct Outline {
+struct RecordSummary {
   std::int64_t timestampDelta = 0;
   std::int32_t offsetDelta = 0;
   bool hasKey = false;
 };
 
 /// Skips over a record's fields, which must end exactly at the cursor's end.
-[[nodiscard]] inline bool readOutline(Cursor cursor, Outline& outline) noexcept {
+[[nodiscard]] inline bool readSummary(Cursor cursor, RecordSummary& summary) noexcept {
   std::int32_t headers = 0;
   std::optional<BytesView> key;
   std::optional<BytesView> value;
   if (cursor.at == cursor.end) return false;
   ++cursor.at;  // attributes (unused)
-  if (!readInt64(cursor, outline.timestampDelta) || !readInt32(cursor, outline.offsetDelta) ||
+  if (!readInt64(cursor, summary.timestampDelta) || !readInt32(cursor, summary.offsetDelta) ||
       !readNullableBytes(cursor, key) || !readNullableBytes(cursor, value) || !readInt32(cursor, headers) ||
       headers < 0)
     return false;
-  outline.hasKey = key.has_value();
+  summary.hasKey = key.has_value();
   RecordHeader header;
   for (; headers > 0; --headers)
     if (!decodeHeader(cursor, header)) return false;
@@ -139,8 +141,8 @@ struct Outline {
 /// Validates the record at `at` and returns its end. Returns null if it is damaged or extends past `end`. If enough
 /// input remains, the leading varints are read without bounds checks. Those reads may pass the end of the record, but
 /// never `end`. A later check then rejects the record.
-[[nodiscard]] [[gnu::always_inline]] inline const std::byte* passRecord(const std::byte* at, const std::byte* end,
-                                                                        Outline& outline) noexcept {
+[[nodiscard]] [[gnu::always_inline]] inline const std::byte* scanRecord(const std::byte* at, const std::byte* end,
+                                                                        RecordSummary& summary) noexcept {
   constexpr std::ptrdiff_t kMaxBytesBeforeKey =
       5 + 1 + 10 + 5 + 5;  // length, attributes, timestamp, offset, key's length
   std::int32_t length = 0;
@@ -149,17 +151,18 @@ struct Outline {
     if (!readInt32(cursor, length) || length < 0 || cursor.remaining() < static_cast<std::size_t>(length))
       return nullptr;
     cursor.end = cursor.at + length;
-    return readOutline(cursor, outline) ? cursor.end : nullptr;
+    return readSummary(cursor, summary) ? cursor.end : nullptr;
   }
-  if (!readInt32Open(at, length) || length < 0 || end - at < length) return nullptr;
+  if (!readInt32Unchecked(at, length) || length < 0 || end - at < length) return nullptr;
   const std::byte* const recordEnd = at + length;
   ++at;  // attributes (unused)
   std::uint64_t timestamp = 0;
   std::int32_t keyLength = 0;
-  if (!readUnsignedOpen<10>(at, timestamp) || !readInt32Open(at, outline.offsetDelta) || !readInt32Open(at, keyLength))
+  if (!readUnsignedUnchecked<10>(at, timestamp) || !readInt32Unchecked(at, summary.offsetDelta) ||
+      !readInt32Unchecked(at, keyLength))
     return nullptr;
-  outline.timestampDelta = unzigzag(timestamp);
-  outline.hasKey = keyLength >= 0;
+  summary.timestampDelta = unzigzag(timestamp);
+  summary.hasKey = keyLength >= 0;
   if (keyLength > 0) {
     if (recordEnd - at < keyLength) return nullptr;
     at += keyLength;

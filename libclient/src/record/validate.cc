@@ -11,10 +11,11 @@ namespace klamm::record {
 namespace {
 
 /// Reads numbers and skips bytes in a decompression stream. Threading: one thread.
-class PieceReader {
+class StreamReader {
  public:
   /// Stops once it has read more than `limit` bytes.
-  PieceReader(compress::DecompressionStream& stream, std::uint64_t limit) noexcept : stream_(stream), maximum_(limit) {}
+  StreamReader(compress::DecompressionStream& stream, std::uint64_t limit) noexcept
+      : stream_(stream), maximum_(limit) {}
 
   /// Bytes read so far.
   [[nodiscard]] std::uint64_t position() const noexcept { return before_ + static_cast<std::uint64_t>(at_ - begin_); }
@@ -84,26 +85,26 @@ class PieceReader {
 };
 
 /// Skips a length-prefixed field. Returns false if it is truncated or its length is below -1.
-bool skipField(PieceReader& reader, std::int64_t& length) {
+bool skipField(StreamReader& reader, std::int64_t& length) {
   return reader.readVarint<5>(length) && length >= -1 && (length <= 0 || reader.skip(length));
 }
 
 /// Returns false if the record is damaged. Also returns false, without reading on, if `body` exceeds `limit`.
-bool readOutline(PieceReader& reader, Outline& outline, std::int64_t& body, std::int64_t limit) {
+bool readSummary(StreamReader& reader, RecordSummary& summary, std::int64_t& body, std::int64_t limit) {
   if (!reader.readVarint<5>(body) || body < 0 || body > limit) return false;
-  if (const auto whole = reader.take(body)) return readOutline(*whole, outline);
+  if (const auto whole = reader.take(body)) return readSummary(*whole, summary);
   const std::uint64_t end = reader.position() + static_cast<std::uint64_t>(body);
   std::uint8_t attributes = 0;
   std::int64_t offsetDelta = 0;
   std::int64_t keyLength = 0;
   std::int64_t valueLength = 0;
   std::int64_t headers = 0;
-  if (!reader.readByte(attributes) || !reader.readVarint<10>(outline.timestampDelta) ||
+  if (!reader.readByte(attributes) || !reader.readVarint<10>(summary.timestampDelta) ||
       !reader.readVarint<5>(offsetDelta) || !skipField(reader, keyLength) || !skipField(reader, valueLength) ||
       !reader.readVarint<5>(headers) || headers < 0)
     return false;
-  outline.offsetDelta = static_cast<std::int32_t>(offsetDelta);
-  outline.hasKey = keyLength >= 0;
+  summary.offsetDelta = static_cast<std::int32_t>(offsetDelta);
+  summary.hasKey = keyLength >= 0;
   for (; headers > 0 && reader.position() < end; --headers) {
     std::int64_t nameLength = 0;
     if (!skipField(reader, nameLength) || nameLength < 0 || !skipField(reader, valueLength)) return false;
@@ -118,7 +119,7 @@ ValidationResult refuse(ErrorCode code, std::string why, std::int32_t record = -
   return result;
 }
 
-ValidationResult overLimit(const BatchRules& rules) {
+ValidationResult overLimit(const ValidationRules& rules) {
   ValidationResult result =
       refuse(ErrorCode::InvalidRecord,
              "the batch holds more than " + std::to_string(rules.maxDecompressed) + " bytes once it is decompressed");
@@ -136,7 +137,7 @@ ValidationResult refuseRecord(const Error& stream, std::int32_t index, std::int6
                 index);
 }
 
-Error checkHeader(const BatchHeader& header, const BatchRules& rules) {
+Error checkHeader(const BatchHeader& header, const ValidationRules& rules) {
   const auto invalid = [](std::string why) { return Error(ErrorCode::InvalidRecord, std::move(why)); };
   if (!compress::compressionFromId(header.compressionId()))
     return {ErrorCode::UnknownServerError, "Unknown compression type id: " + std::to_string(header.compressionId())};
@@ -155,7 +156,7 @@ Error checkHeader(const BatchHeader& header, const BatchRules& rules) {
 }
 
 /// Returns true if `timestamp` is too far from now. Uses unsigned arithmetic, because client values could overflow.
-bool outOfRange(std::int64_t timestamp, const BatchRules& rules) noexcept {
+bool outOfRange(std::int64_t timestamp, const ValidationRules& rules) noexcept {
   if (timestamp == kNoTimestamp) return false;
   const auto distance = [](std::int64_t later, std::int64_t earlier) {
     return static_cast<std::uint64_t>(later) - static_cast<std::uint64_t>(earlier);
@@ -165,7 +166,8 @@ bool outOfRange(std::int64_t timestamp, const BatchRules& rules) noexcept {
   return distance(rules.nowMillis, timestamp) > static_cast<std::uint64_t>(rules.timestampBeforeMaxMillis);
 }
 
-Error checkRecord(const Outline& record, std::int32_t index, std::int64_t timestamp, const BatchRules& rules) {
+Error checkRecord(const RecordSummary& record, std::int32_t index, std::int64_t timestamp,
+                  const ValidationRules& rules) {
   if (record.offsetDelta != index)
     return {ErrorCode::InvalidRecord,
             "record " + std::to_string(index) + " has offset delta " + std::to_string(record.offsetDelta)};
@@ -178,7 +180,7 @@ Error checkRecord(const Outline& record, std::int32_t index, std::int64_t timest
 
 }  // namespace
 
-ValidationResult validateBatch(const RecordBatchView& batch, const BatchRules& rules) {
+ValidationResult validateBatch(const RecordBatchView& batch, const ValidationRules& rules) {
   const BatchHeader& header = batch.header();
   if (auto crc = batch.checkCrc(); !crc) return refuse(crc.error().code(), crc.error().context());
   if (Error error = checkHeader(header, rules)) return refuse(error.code(), error.context());
@@ -186,13 +188,13 @@ ValidationResult validateBatch(const RecordBatchView& batch, const BatchRules& r
   const Buffer payload = batch.payload();
   const auto stream = compress::openStream(static_cast<CompressionType>(header.compressionId()), payload);
   const bool isCompressed = header.isCompressed();
-  PieceReader reader(*stream, isCompressed ? rules.maxDecompressed : std::numeric_limits<std::uint64_t>::max());
+  StreamReader reader(*stream, isCompressed ? rules.maxDecompressed : std::numeric_limits<std::uint64_t>::max());
   const std::int64_t limit = isCompressed ? rules.maxDecompressedBytes : std::numeric_limits<std::int64_t>::max();
   ValidationResult result;
   for (std::int32_t index = 0; index < header.count; ++index) {
-    Outline record;
+    RecordSummary record;
     std::int64_t size = 0;
-    if (!readOutline(reader, record, size, limit)) {
+    if (!readSummary(reader, record, size, limit)) {
       return reader.isOverLimit() ? overLimit(rules) : refuseRecord(reader.error(), index, size, limit);
     }
     const auto timestamp = static_cast<std::int64_t>(static_cast<std::uint64_t>(header.baseTimestamp) +

@@ -10,7 +10,7 @@
 namespace klamm::record {
 
 /// The topic's rules.
-struct BatchRules {
+struct ValidationRules {
   bool requiresKey = false;  ///< true for compacted topics
   TimestampType timestampType = TimestampType::CreateTime;
   std::int64_t nowMillis = 0;
@@ -38,6 +38,6 @@ struct ValidationResult {
 /// value bytes, and streams compressed batches instead of holding them in memory.
 /// Errors match Kafka's: CorruptMessage for a wrong CRC, InvalidRecord for a bad layout or an oversized record,
 /// InvalidTimestamp, and UnknownServerError for an unknown codec. Threading: any thread.
-[[nodiscard]] ValidationResult validateBatch(const RecordBatchView& batch, const BatchRules& rules);
+[[nodiscard]] ValidationResult validateBatch(const RecordBatchView& batch, const ValidationRules& rules);
 
 }  // namespace klamm::record

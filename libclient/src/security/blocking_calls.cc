@@ -24,19 +24,19 @@ Status runSafely(const BlockingCalls::Work& work, const std::atomic<bool>& cance
 
 }  // namespace
 
-struct BlockingCalls::Shared {
+struct BlockingCalls::SharedState {
   Mutex mutex;                          ///< held while posting, so that the loop cannot go away meanwhile
   std::atomic<bool> cancelled = false;  ///< set under the mutex
   Status result;
 };
 
 void BlockingCalls::run(Blocking blocking, Work work, Done done) {
-  const auto shared = std::make_shared<Shared>();
+  const auto shared = std::make_shared<SharedState>();
   if (blocking == Blocking::No) {
     done(runSafely(work, shared->cancelled));
     return;
   }
-  Running& running = running_.emplace_back(Running{shared, done});
+  RunningCall& running = running_.emplace_back(RunningCall{shared, done});
   try {
     running.thread = startThread([this, &loop = loop_, shared, work = std::move(work)]() mutable {
       shared->result = runSafely(std::exchange(work, {}), shared->cancelled);
@@ -57,9 +57,9 @@ void BlockingCalls::run(Blocking blocking, Work work, Done done) {
   if (blocking == Blocking::Abandoned) running.thread.detach();
 }
 
-void BlockingCalls::finish(const Shared& shared) {
-  const auto found =
-      std::find_if(running_.begin(), running_.end(), [&](const Running& one) { return one.shared.get() == &shared; });
+void BlockingCalls::finish(const SharedState& shared) {
+  const auto found = std::find_if(running_.begin(), running_.end(),
+                                  [&](const RunningCall& call) { return call.shared.get() == &shared; });
   if (found->thread.joinable()) found->thread.join();
   const Done done = std::move(found->done);
   running_.erase(found);
@@ -67,11 +67,11 @@ void BlockingCalls::finish(const Shared& shared) {
 }
 
 void BlockingCalls::cancel() noexcept {
-  for (Running& running : running_) {
+  for (RunningCall& running : running_) {
     const MutexLock lock(running.shared->mutex);
     running.shared->cancelled = true;
   }
-  for (Running& running : running_) {
+  for (RunningCall& running : running_) {
     if (running.thread.joinable()) running.thread.join();
   }
   running_.clear();

@@ -31,17 +31,17 @@ class BlockingCalls {
   void cancel() noexcept;
 
  private:
-  struct Shared;
-  struct Running {
-    std::shared_ptr<Shared> shared = {};
+  struct SharedState;
+  struct RunningCall {
+    std::shared_ptr<SharedState> shared = {};
     Done done = {};
     Thread thread = {};
   };
 
-  void finish(const Shared& shared);
+  void finish(const SharedState& shared);
 
   net::Loop& loop_;
-  std::list<Running> running_;
+  std::list<RunningCall> running_;
 };
 
 }  // namespace klamm::security

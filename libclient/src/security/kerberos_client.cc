@@ -31,7 +31,7 @@ struct LoginOptions {
 
 class GssapiClient final : public SaslClient {
  public:
-  GssapiClient(Gss<gss_cred_id_t> credential, Gss<gss_name_t> service)
+  GssapiClient(GssHandle<gss_cred_id_t> credential, GssHandle<gss_name_t> service)
       : credential_(std::move(credential)), service_(std::move(service)) {}
 
   /// Asks the KDC for a service ticket, unless the cache has one.
@@ -54,7 +54,7 @@ class GssapiClient final : public SaslClient {
   [[nodiscard]] Result<std::string> advance(std::string_view challenge, OM_uint32 expected) {
     OM_uint32 minor = 0;
     gss_buffer_desc input = bufferOf(challenge);
-    Gss<gss_buffer_desc> output;
+    GssHandle<gss_buffer_desc> output;
     const OM_uint32 major =
         library().gss_init_sec_context(&minor, credential_.get(), context_.out(), service_.get(), mechanism(),
                                        GSS_C_MUTUAL_FLAG | GSS_C_SEQUENCE_FLAG | GSS_C_INTEG_FLAG, 0, nullptr, &input,
@@ -73,9 +73,9 @@ class GssapiClient final : public SaslClient {
     return signNoSecurityLayer(context_.get());
   }
 
-  const Gss<gss_cred_id_t> credential_;
-  const Gss<gss_name_t> service_;
-  Gss<gss_ctx_id_t> context_;
+  const GssHandle<gss_cred_id_t> credential_;
+  const GssHandle<gss_name_t> service_;
+  GssHandle<gss_ctx_id_t> context_;
   std::string first_;
   int challenges_ = 0;
 };
@@ -95,14 +95,14 @@ struct TicketTimes {
 }
 
 /// A ticket cache with a ticket-granting ticket. The library adds the service tickets to it.
-class Tickets final : public Credential {
+class TicketCache final : public Credential {
  public:
-  Tickets(Context context, std::string service) : context_(std::move(context)), service_(std::move(service)) {}
-  ~Tickets() override {
+  TicketCache(Context context, std::string service) : context_(std::move(context)), service_(std::move(service)) {}
+  ~TicketCache() override {
     if (cache_ != nullptr) (isPrivate_ ? library().krb5_cc_destroy : library().krb5_cc_close)(context_.get(), cache_);
   }
-  Tickets(const Tickets&) = delete;
-  Tickets& operator=(const Tickets&) = delete;
+  TicketCache(const TicketCache&) = delete;
+  TicketCache& operator=(const TicketCache&) = delete;
 
   /// Logs in to the KDC, and keeps the ticket in memory.
   [[nodiscard]] Status logIn(const LoginOptions& options) {
@@ -214,7 +214,8 @@ class Tickets final : public Credential {
     // These two calls only read the handle, so several threads may make them.
     const std::string cache = fmt::format("{}:{}", library().krb5_cc_get_type(context_.get(), cache_),
                                           library().krb5_cc_get_name(context_.get(), cache_));
-    KLAMM_TRY_ASSIGN(const auto owner, owner_.empty() ? Gss<gss_name_t>() : importName(owner_, NameType::Principal));
+    KLAMM_TRY_ASSIGN(const auto owner,
+                     owner_.empty() ? GssHandle<gss_name_t>() : importName(owner_, NameType::Principal));
     KLAMM_TRY_ASSIGN(auto credential, acquire(GSS_C_INITIATE, owner.get(), cache));
     KLAMM_TRY_ASSIGN(auto service, importName(fmt::format("{}@{}", service_, host), NameType::ServiceAtHost));
     auto client = std::make_unique<GssapiClient>(std::move(credential), std::move(service));
@@ -238,11 +239,11 @@ class TicketSource final : public CredentialSource {
   Result<std::shared_ptr<const Credential>> obtain(const std::atomic<bool>&) const override {
     const ForkGuard noFork;
     if (options_.ticketCache) {
-      auto cached = ticketsFrom(&Tickets::open);
+      auto cached = ticketsFrom(&TicketCache::open);
       if (cached) return cached;
       if (!options_.keyTab) return explained("cannot use the Kerberos ticket cache (run kinit)", cached.error());
     }
-    auto fresh = ticketsFrom(&Tickets::logIn);
+    auto fresh = ticketsFrom(&TicketCache::logIn);
     if (fresh) return fresh;
     return explained(fmt::format("cannot log in to Kerberos as {}", options_.principal), fresh.error());
   }
@@ -250,9 +251,9 @@ class TicketSource final : public CredentialSource {
 
  private:
   [[nodiscard]] Result<std::shared_ptr<const Credential>> ticketsFrom(
-      Status (Tickets::*fill)(const LoginOptions&)) const {
+      Status (TicketCache::*fill)(const LoginOptions&)) const {
     KLAMM_TRY_ASSIGN(Context context, Context::make());
-    auto tickets = std::make_shared<Tickets>(std::move(context), options_.service);
+    auto tickets = std::make_shared<TicketCache>(std::move(context), options_.service);
     KLAMM_TRY(((*tickets).*fill)(options_));
     return tickets;
   }

@@ -45,7 +45,7 @@ constexpr gss_OID_desc kServiceAtHostName{10, const_cast<char*>("\x2a\x86\x48\x8
 [[nodiscard]] std::string statusText(OM_uint32 status, int kind) {
   OM_uint32 minor = 0;
   OM_uint32 next = 0;
-  Gss<gss_buffer_desc> text;
+  GssHandle<gss_buffer_desc> text;
   library().gss_display_status(&minor, status, kind, GSS_C_NO_OID, &next, text.out());
   return bytesOf(text);
 }
@@ -57,7 +57,7 @@ const Library& library() { return *loaded(); }
 
 gss_buffer_desc bufferOf(std::string_view bytes) noexcept { return {bytes.size(), const_cast<char*>(bytes.data())}; }
 
-std::string bytesOf(const Gss<gss_buffer_desc>& buffer) {
+std::string bytesOf(const GssHandle<gss_buffer_desc>& buffer) {
   return std::string(std::string_view(static_cast<const char*>(buffer.get().value), buffer.get().length));
 }
 
@@ -69,11 +69,11 @@ tl::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor) {
               hasDetail && minor != 0 ? statusText(minor, GSS_C_MECH_CODE) : statusText(major, GSS_C_GSS_CODE));
 }
 
-Result<Gss<gss_name_t>> importName(std::string_view name, NameType type) {
+Result<GssHandle<gss_name_t>> importName(std::string_view name, NameType type) {
   OM_uint32 minor = 0;
   gss_buffer_desc text = bufferOf(name);
   gss_OID_desc oid = type == NameType::Principal ? kPrincipalName : kServiceAtHostName;
-  Gss<gss_name_t> imported;
+  GssHandle<gss_name_t> imported;
   const OM_uint32 major = library().gss_import_name(&minor, &text, &oid, imported.out());
   if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
   return imported;
@@ -85,12 +85,12 @@ std::string placeNamed(std::string_view javaName) {
   return std::string(javaName);
 }
 
-Result<Gss<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, const std::string& place) {
+Result<GssHandle<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, const std::string& place) {
   OM_uint32 minor = 0;
   gss_OID_set_desc mechanisms{1, mechanism()};
   gss_key_value_element_desc element{usage == GSS_C_ACCEPT ? "keytab" : "ccache", place.c_str()};
   const gss_key_value_set_desc store{1, &element};
-  Gss<gss_cred_id_t> credential;
+  GssHandle<gss_cred_id_t> credential;
   const OM_uint32 major =
       library().gss_acquire_cred_from(&minor, name, GSS_C_INDEFINITE, &mechanisms, usage,
                                       place.empty() ? nullptr : &store, credential.out(), nullptr, nullptr);
@@ -101,7 +101,7 @@ Result<Gss<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, cons
 Result<std::string> signNoSecurityLayer(gss_ctx_id_t context) {
   OM_uint32 minor = 0;
   gss_buffer_desc payload = bufferOf(kNoSecurityLayer);
-  Gss<gss_buffer_desc> message;
+  GssHandle<gss_buffer_desc> message;
   const OM_uint32 major = library().gss_wrap(&minor, context, 0, GSS_C_QOP_DEFAULT, &payload, nullptr, message.out());
   if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
   return bytesOf(message);
@@ -113,7 +113,7 @@ Status checkNoSecurityLayer(gss_ctx_id_t context, std::string_view message) {
   OM_uint32 minor = 0;
   std::string copy(message);  // the library writes to it
   gss_buffer_desc input{copy.size(), copy.data()};
-  Gss<gss_buffer_desc> output;
+  GssHandle<gss_buffer_desc> output;
   const OM_uint32 major = library().gss_unwrap(&minor, context, &input, output.out(), nullptr, nullptr);
   if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
   const std::string payload = bytesOf(output);

@@ -45,11 +45,11 @@ struct Library {
 
 /// Owns a handle of the GSS API. Threading: one thread at a time.
 template <class Handle>
-class Gss {
+class GssHandle {
  public:
-  Gss() = default;
-  Gss(Gss&& other) noexcept : handle_(std::exchange(other.handle_, Handle())) {}
-  ~Gss() {
+  GssHandle() = default;
+  GssHandle(GssHandle&& other) noexcept : handle_(std::exchange(other.handle_, Handle())) {}
+  ~GssHandle() {
     OM_uint32 minor = 0;
     if constexpr (std::is_same_v<Handle, gss_name_t>) library().gss_release_name(&minor, &handle_);
     if constexpr (std::is_same_v<Handle, gss_cred_id_t>) library().gss_release_cred(&minor, &handle_);
@@ -64,7 +64,7 @@ class Gss {
 };
 
 [[nodiscard]] gss_buffer_desc bufferOf(std::string_view bytes) noexcept;
-[[nodiscard]] std::string bytesOf(const Gss<gss_buffer_desc>& buffer);
+[[nodiscard]] std::string bytesOf(const GssHandle<gss_buffer_desc>& buffer);
 /// Returns Kerberos 5, the only mechanism that SASL's GSSAPI allows.
 [[nodiscard]] gss_OID mechanism() noexcept;
 
@@ -73,12 +73,13 @@ class Gss {
 [[nodiscard]] tl::unexpected<Error> gssFailure(OM_uint32 major, OM_uint32 minor);
 
 enum class NameType { Principal, ServiceAtHost };
-[[nodiscard]] Result<Gss<gss_name_t>> importName(std::string_view name, NameType type);
+[[nodiscard]] Result<GssHandle<gss_name_t>> importName(std::string_view name, NameType type);
 /// Returns the library's name for the `keyTab` or `ticketCache` of a JAAS entry. Java takes "file:" in any case, and
 /// two older prefixes, as the start of a path. The library would look for a type of that name.
 [[nodiscard]] std::string placeNamed(std::string_view javaName);
 /// Opens a ticket cache for GSS_C_INITIATE, or a keytab for GSS_C_ACCEPT. An empty `place` means the default one.
-[[nodiscard]] Result<Gss<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, const std::string& place);
+[[nodiscard]] Result<GssHandle<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name,
+                                                       const std::string& place);
 
 /// The payload of the last two messages: a mask of security layers, and a maximum message size of 24 bits.
 inline constexpr std::string_view kNoSecurityLayer("\1\0\0\0", 4);

@@ -18,11 +18,11 @@ namespace {
 /// cache, a small local file.
 class GssapiMechanism final : public ServerMechanism {
  public:
-  GssapiMechanism(Gss<gss_cred_id_t> keys, std::string defaultRealm, KerberosNamer namer, Log log)
+  GssapiMechanism(GssHandle<gss_cred_id_t> keys, std::string defaultRealm, KerberosNamer namer, Log log)
       : keys(std::move(keys)), defaultRealm(std::move(defaultRealm)), namer(std::move(namer)), log(std::move(log)) {}
   std::unique_ptr<SaslServer> begin() override;
 
-  const Gss<gss_cred_id_t> keys;
+  const GssHandle<gss_cred_id_t> keys;
   const std::string defaultRealm;
   const KerberosNamer namer;
   const Log log;
@@ -47,13 +47,13 @@ class GssapiServer final : public SaslServer {
     OM_uint32 minor = 0;
     OM_uint32 flags = 0;
     gss_buffer_desc input = bufferOf(message);
-    Gss<gss_name_t> client;
-    Gss<gss_buffer_desc> proof;
+    GssHandle<gss_name_t> client;
+    GssHandle<gss_buffer_desc> proof;
     OM_uint32 major = library().gss_accept_sec_context(&minor, context_.out(), mechanism_.keys.get(), &input, nullptr,
                                                        client.out(), nullptr, proof.out(), &flags, nullptr, nullptr);
     if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
     if ((flags & GSS_C_ANON_FLAG) != 0) return fail(ErrorCode::SaslAuthenticationFailed, "the ticket is anonymous");
-    Gss<gss_buffer_desc> principal;
+    GssHandle<gss_buffer_desc> principal;
     major = library().gss_display_name(&minor, client.get(), principal.out(), nullptr);
     if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
     KLAMM_TRY_ASSIGN(user_, mechanism_.namer(bytesOf(principal), mechanism_.defaultRealm));
@@ -76,14 +76,14 @@ class GssapiServer final : public SaslServer {
 
   const GssapiMechanism& mechanism_;
   Result<Step> (GssapiServer::*next_)(std::string_view) = &GssapiServer::acceptTicket;
-  Gss<gss_ctx_id_t> context_;
+  GssHandle<gss_ctx_id_t> context_;
   std::string user_;
 };
 
 std::unique_ptr<SaslServer> GssapiMechanism::begin() { return std::make_unique<GssapiServer>(*this); }
 
 /// As in Java, the principal "*" stands for all principals in the keytab.
-[[nodiscard]] Result<Gss<gss_cred_id_t>> keysOf(const std::string& principal, const std::string& keytab) {
+[[nodiscard]] Result<GssHandle<gss_cred_id_t>> keysOf(const std::string& principal, const std::string& keytab) {
   if (principal == "*") return acquire(GSS_C_ACCEPT, GSS_C_NO_NAME, keytab);
   KLAMM_TRY_ASSIGN(const auto name, importName(principal, NameType::Principal));
   return acquire(GSS_C_ACCEPT, name.get(), keytab);

@@ -93,7 +93,7 @@ class ScramPassword final : public Credential, public std::enable_shared_from_th
   const std::string user;
 
  private:
-  struct Salted {
+  struct CachedHash {
     std::string salt = {};
     std::int32_t iterations = 0;
     std::string value = {};
@@ -101,7 +101,7 @@ class ScramPassword final : public Credential, public std::enable_shared_from_th
   const std::string password_;
   const NonceSource nonces_;
   mutable Mutex mutex_;
-  mutable Salted last_ KLAMM_GUARDED_BY(mutex_);
+  mutable CachedHash last_ KLAMM_GUARDED_BY(mutex_);
 };
 
 class ScramClient final : public SaslClient {

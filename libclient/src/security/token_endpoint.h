@@ -13,7 +13,7 @@
 namespace klamm::security {
 
 /// The seams of a token source. The clock must outlive the source. Threading: value type.
-struct TokenSeams {
+struct TokenDependencies {
   const Clock* clock = &systemClock();
   HttpSender http = sendHttp;
 };

@@ -13,7 +13,7 @@ Buffer batch(const record::BatchFields& fields, std::int64_t timestamp) {
 std::vector<record::RecordBatchView> batchesOf(const protocol::FetchResponse::PartitionData& fetched) {
   std::vector<record::RecordBatchView> batches;
   if (!fetched.records) return batches;
-  for (const Part& part : fetched.records->list()) {
+  for (const ChainPart& part : fetched.records->parts()) {
     record::BatchReader reader(std::get<Buffer>(part));
     while (const auto next = reader.next().value()) batches.push_back(*next);
   }

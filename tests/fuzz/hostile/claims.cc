@@ -64,7 +64,7 @@ class LyingEncoder final : public ConstVisitor {
     field(f, value == nullptr, [&] {
       length(f, LengthKind::Records, 4, value == nullptr ? -1 : static_cast<std::int64_t>(value->size()));
       if (value == nullptr) return;
-      for (const Part& part : value->list()) raw(std::get<Buffer>(part));
+      for (const ChainPart& part : value->parts()) raw(std::get<Buffer>(part));
     });
   }
   void array(const Field& f, const ConstArray* value) override {

@@ -44,7 +44,7 @@ void checkArguments(const Command& command, const std::vector<std::string>& word
 
 void checkWord(const std::string& word) {
   static_cast<void>(parseIsoDuration(word));
-  static_cast<void>(parseDateTime(word, AfterPoint::Milliseconds));
+  static_cast<void>(parseDateTime(word, SubsecondDigits::Milliseconds));
   mayRefuse([&] { static_cast<void>(parseTopicPartitions(word)); });
   const std::string_view names[] = {"topics", "console-producer", "consumer-groups"};
   const std::string_view guess = nearestKey(word, names);

@@ -11,10 +11,10 @@
 namespace klamm::test {
 
 /// Copies the slices into one buffer, as a connection would deliver them. File ranges are not supported.
-inline Buffer joined(const BufferChain& parts) {
-  auto memory = allocateShared(parts.size());
+inline Buffer joined(const BufferChain& chain) {
+  auto memory = allocateShared(chain.size());
   std::size_t size = 0;
-  for (const Part& part : parts.list()) {
+  for (const ChainPart& part : chain.parts()) {
     const BytesView view = std::get<Buffer>(part).view();
     std::memcpy(memory.get() + size, view.data(), view.size());
     size += view.size();

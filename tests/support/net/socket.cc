@@ -124,8 +124,8 @@ bool Socket::send(BytesView bytes) const {
   return true;
 }
 
-bool Socket::sendChain(const BufferChain& parts) const {
-  for (const Part& part : parts.list()) {
+bool Socket::sendChain(const BufferChain& chain) const {
+  for (const ChainPart& part : chain.parts()) {
     if (!send(std::get<Buffer>(part).view())) return false;
   }
   return true;

@@ -68,7 +68,7 @@ class Socket : public Descriptor {
   /// Sends all the bytes. Returns false if the peer is gone or has stopped reading.
   bool send(BytesView bytes) const;
   bool send(std::string_view text) const { return send(asBytes(text)); }
-  bool sendChain(const BufferChain& parts) const;
+  bool sendChain(const BufferChain& chain) const;
   /// Sends each byte in a separate TCP segment.
   bool sendByteByByte(BytesView bytes) const;
 

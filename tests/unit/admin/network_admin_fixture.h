@@ -75,10 +75,10 @@ class NetworkAdminTest : public ::testing::Test {
   void giveCoordinator(client::NodeId node) {
     run();
     protocol::FindCoordinatorResponse response;
-    auto& one = response.coordinators.emplace_back();
-    one.nodeId = node;
-    one.host = "host" + std::to_string(node);
-    one.port = 9;
+    auto& coordinator = response.coordinators.emplace_back();
+    coordinator.nodeId = node;
+    coordinator.host = "host" + std::to_string(node);
+    coordinator.port = 9;
     network().take<protocol::FindCoordinatorRequest>().respond(response);
     run();
   }

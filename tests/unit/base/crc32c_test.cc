@@ -29,15 +29,15 @@ TEST(Crc32c, MatchesTheStandardTestVectors) {
 
 TEST(Crc32c, AllImplementationsAgreeAtEveryLengthAndAlignment) {
   const auto bytes = randomBytes(40000, 1);
-  for (const detail::Crc32cWay way : detail::crc32cWays()) {
+  for (const detail::Crc32cFunction implementation : detail::crc32cImplementations()) {
     for (std::size_t length = 0; length < 2200; ++length) {
       const BytesView view(bytes.data() + length % 67, length);
-      ASSERT_EQ(way(view, 7), detail::crc32cByTable(view, 7)) << length;
+      ASSERT_EQ(implementation(view, 7), detail::crc32cByTable(view, 7)) << length;
     }
     for (std::size_t length :
          {191U, 192U, 1535U, 1536U, 12287U, 12288U, 12289U, 15999U, 16000U, 18112U, 24576U, 32001U, 39990U}) {
       const BytesView view(bytes.data() + 3, length);
-      ASSERT_EQ(way(view, 0), detail::crc32cByTable(view, 0)) << length;
+      ASSERT_EQ(implementation(view, 0), detail::crc32cByTable(view, 0)) << length;
     }
   }
 }

@@ -29,7 +29,7 @@ TEST(ParseIsoDuration, AcceptsSignsAndADecimalComma) {
 
 // The expected values come from org.apache.kafka.common.utils.Utils.getDateTime.
 TEST(ParseDateTime, AcceptsATimeZoneAndDefaultsToUtc) {
-  const auto parse = [](std::string_view text) { return parseDateTime(text, AfterPoint::Milliseconds); };
+  const auto parse = [](std::string_view text) { return parseDateTime(text, SubsecondDigits::Milliseconds); };
   EXPECT_EQ(parse("2026-12-18T16:30:00.000"), 1797611400000);
   EXPECT_EQ(parse("2026-12-18T16:30:00.5Z"), 1797611400005);
   EXPECT_EQ(parse("2026-12-18T16:30:00.000+05"), 1797593400000);

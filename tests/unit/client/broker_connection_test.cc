@@ -99,12 +99,12 @@ TEST_F(NetworkClientTest, RebootstrapsWhenKnownAddressHostsDifferentBroker) {
   send(2, "on two");
   FakeConnection& two = negotiate();
   send(1, "on one");
-  FakeConnection& one = transport_.last();
-  one.open();
+  FakeConnection& firstBroker = transport_.last();
+  firstBroker.open();
   ApiVersionsResponse refusal;
   refusal.errorCode = ErrorCode::RebootstrapRequired;
-  one.respond(one.takeRequest(), refusal);
-  EXPECT_TRUE(one.isClosed());
+  firstBroker.respond(firstBroker.takeRequest(), refusal);
+  EXPECT_TRUE(firstBroker.isClosed());
   EXPECT_TRUE(two.isClosed()) << "the other broker's address may be stale too";
   EXPECT_EQ(ended_, (Ended{"on one NETWORK_EXCEPTION", "on two NETWORK_EXCEPTION"}));
   send(kAnyNode, "metadata");

@@ -187,7 +187,7 @@ constexpr unsigned kAdmin = 4;
 constexpr unsigned kAll = 7;
 
 /// Adding `value` to `base` must change exactly the listed settings of the listed clients.
-struct Wire {
+struct KeyEffect {
   unsigned clients;
   std::string key;
   std::string value;
@@ -197,7 +197,7 @@ struct Wire {
 
 const std::string kPem = "-----BEGIN X-----\n-----END X-----\n";
 
-const std::vector<Wire> kWires = {
+const std::vector<KeyEffect> kWires = {
     {kAll, "bootstrap.servers", "b:2", {"client.bootstrap"}},
     {kAll, "client.id", "me", {"client.clientId"}},
     {kProducer, "request.timeout.ms", "1000", {"client.requestTimeout", "producer.requestTimeout"}},
@@ -315,22 +315,22 @@ const std::set<std::string> kCheckedElsewhere = {
 
 constexpr std::string_view kNoEffect[] = {"no effect", "without effect", "not supported"};
 
-Config baseOf(ClientKind kind, const Wire& wire) {
+Config baseOf(ClientKind kind, const KeyEffect& effect) {
   Config config{{"bootstrap.servers", "a:1"}};
   if (kind == ClientKind::Consumer) config.set("group.id", "g");
-  for (const auto& [key, value] : wire.base) config.set(key, value);
+  for (const auto& [key, value] : effect.base) config.set(key, value);
   return config;
 }
 
 TEST(Wiring, EachKeyChangesItsOwnSettingAndNoOther) {
-  for (const Wire& wire : kWires) {
+  for (const KeyEffect& effect : kWires) {
     for (const ClientKind kind : {ClientKind::Producer, ClientKind::Consumer, ClientKind::Admin}) {
-      if ((wire.clients & static_cast<unsigned>(kind)) == 0) continue;
-      Config config = baseOf(kind, wire);
+      if ((effect.clients & static_cast<unsigned>(kind)) == 0) continue;
+      Config config = baseOf(kind, effect);
       const Fields before = fieldsOf(config, kind);
-      EXPECT_FALSE(before.contains("error")) << wire.key << ": " << before.at("error");
-      config.set(wire.key, wire.value);
-      EXPECT_EQ(changed(before, fieldsOf(config, kind)), wire.changes) << wire.key;
+      EXPECT_FALSE(before.contains("error")) << effect.key << ": " << before.at("error");
+      config.set(effect.key, effect.value);
+      EXPECT_EQ(changed(before, fieldsOf(config, kind)), effect.changes) << effect.key;
     }
   }
 }
@@ -340,7 +340,7 @@ TEST(Wiring, UnusedKeysAreDocumentedAsHavingNoEffect) {
     const std::string name(row.name);
     if (kCheckedElsewhere.contains(name) || name.starts_with("sasl.")) continue;  // see tests/unit/security
     unsigned wired = 0;
-    for (const Wire& wire : kWires) wired |= wire.key == name ? wire.clients : 0;
+    for (const KeyEffect& effect : kWires) wired |= effect.key == name ? effect.clients : 0;
     const bool mentionsNoEffect = std::any_of(std::begin(kNoEffect), std::end(kNoEffect), [&](std::string_view phrase) {
       return row.doc.find(phrase) != std::string_view::npos;
     });

@@ -378,10 +378,10 @@ class CoordinatorDriverTest : public ::testing::Test {
   }
   static FindCoordinatorResponse at(NodeId node) {
     FindCoordinatorResponse response;
-    auto& one = response.coordinators.emplace_back();
-    one.nodeId = node;
-    one.host = "host";
-    one.port = 9;
+    auto& coordinator = response.coordinators.emplace_back();
+    coordinator.nodeId = node;
+    coordinator.host = "host";
+    coordinator.port = 9;
     return response;
   }
   static FindCoordinatorResponse failed(ErrorCode code) {

@@ -194,13 +194,13 @@ TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight
   send(2, "idle");
   FakeConnection& two = negotiate();
   two.respond(two.takeRequest(), MetadataResponse());
-  FakeConnection& one = *transport_.connections.front();
-  one.open();
-  one.respond(one.takeRequest(), versionsOf({{3, 0, 13}}));
+  FakeConnection& firstBroker = *transport_.connections.front();
+  firstBroker.open();
+  firstBroker.respond(firstBroker.takeRequest(), versionsOf({{3, 0, 13}}));
   client_->retain({{.id = 3, .host = "three", .port = 3}});
   loop_.runPosted();
   EXPECT_TRUE(two.isClosed());
-  EXPECT_FALSE(one.isClosed());
+  EXPECT_FALSE(firstBroker.isClosed());
   EXPECT_EQ(client_->node(1), std::nullopt);
   client_->shutDown();
   EXPECT_EQ(ended_, (Ended{"idle ok", "a CLOSED"}));
@@ -237,9 +237,9 @@ TEST_F(NetworkClientTest, AnyNodeRequestIsReroutedWhenItsBrokerIsRemoved) {
 }
 
 /// Records how much of its response it has seen.
-class ShownCall final : public TypedCall<MetadataRequest> {
+class PrefixRecordingCall final : public TypedCall<MetadataRequest> {
  public:
-  explicit ShownCall(std::vector<std::string>& shown)
+  explicit PrefixRecordingCall(std::vector<std::string>& shown)
       : TypedCall(CallOptions(), [](Result<MetadataResponse>) {}), shown_(shown) {}
   [[nodiscard]] Result<const MetadataRequest*> request(std::int16_t) override { return &request_; }
   void begun(BytesView front, std::int16_t version) override {
@@ -263,7 +263,7 @@ TEST_F(NetworkClientTest, IgnoresInvalidNodeAddress) {
 
 TEST_F(NetworkClientTest, PassesPartialResponseOnlyToOldestMatchingCall) {
   std::vector<std::string> shown;
-  client_->submit(1, Channel::General, std::make_unique<ShownCall>(shown));
+  client_->submit(1, Channel::General, std::make_unique<PrefixRecordingCall>(shown));
   send(1, "b");
   transport_.last().open();
   const std::vector<std::byte> front(300);
@@ -289,19 +289,19 @@ TEST_F(NetworkClientTest, PassesPartialResponseOnlyToOldestMatchingCall) {
 }
 
 /// Runs an action between two steps of a call, as another thread might.
-class MeddlingRandom final : public Random {
+class InterruptingRandom final : public Random {
  public:
-  std::function<void()> meddle;
+  std::function<void()> interrupt;
   std::uint64_t next() noexcept override {
-    if (const auto now = std::exchange(meddle, nullptr)) now();
+    if (const auto now = std::exchange(interrupt, nullptr)) now();
     return 0;
   }
 };
 
 TEST_F(NetworkClientTest, AnyNodeRequestIsReroutedWhenChosenNodeIsRemovedConcurrently) {
-  MeddlingRandom random;
+  InterruptingRandom random;
   SocketNetworkClient client(settings_, transport_, random, Log());
-  random.meddle = [&client] {  // the first metadata replaces the bootstrap address
+  random.interrupt = [&client] {  // the first metadata replaces the bootstrap address
     client.learn({{.id = 1, .host = "one", .port = 1}});
     client.retain({{.id = 1, .host = "one", .port = 1}});
   };
@@ -359,8 +359,8 @@ TEST_F(NetworkClientTest, KeepsANodeThatWasNeverListedUntilItFails) {
 
 TEST_F(NetworkClientTest, ACallForAnyNodeLeavesOneThatThrottlesOnceAnotherIsReady) {
   send(1, "a");
-  FakeConnection& one = negotiate();
-  one.respond(one.takeRequest(), MetadataResponse{.throttleTimeMs = 40'000});
+  FakeConnection& firstBroker = negotiate();
+  firstBroker.respond(firstBroker.takeRequest(), MetadataResponse{.throttleTimeMs = 40'000});
   send(kAnyNode, "b");
   ASSERT_NE(transport_.last().to.host, "one");
   FakeConnection& spare = negotiate();

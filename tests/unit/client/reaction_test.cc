@@ -80,7 +80,8 @@ TEST(Reaction, DependsOnApiAsInJava) {
       {ApiKey::CreateTopics, ErrorCode::ThrottlingQuotaExceeded, Reaction::Retry},
       {ApiKey::DeleteTopics, ErrorCode::UnknownTopicOrPartition, Reaction::Fail},
   };
-  for (const Case& one : cases) EXPECT_EQ(reactionTo(one.api, one.code), one.reaction) << errorName(one.code);
+  for (const Case& testCase : cases)
+    EXPECT_EQ(reactionTo(testCase.api, testCase.code), testCase.reaction) << errorName(testCase.code);
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ inline constexpr std::int16_t kFetchVersion = 17;
 inline Buffer frameOf(const protocol::FetchResponse& response, std::int16_t version = kFetchVersion) {
   std::vector<std::byte> bytes;
   const auto frame = protocol::encodeResponse(response, version, 5);
-  for (const Part& part : frame->list()) {
+  for (const ChainPart& part : frame->parts()) {
     const BytesView view = std::get<Buffer>(part).view();
     bytes.insert(bytes.end(), view.begin(), view.end());
   }

@@ -46,15 +46,15 @@ TEST(Loop, RunsTimersInDeadlineOrderAndSkipsCancelledOnes) {
 TEST(Loop, TimerRescheduledInThePastDoesNotStarveLoop) {
   const auto loop = makeLoop();
   int fired = 0;
-  struct Renew {
+  struct RepeatingTimer {
     Loop& loop;
     int& fired;
     void operator()() {
       if (++fired == 2) loop.schedule(loop.now() + Millis(10), [&running = loop] { running.stop(); });
-      loop.schedule(loop.now() - Millis(1), Renew{loop, fired});
+      loop.schedule(loop.now() - Millis(1), RepeatingTimer{loop, fired});
     }
   };
-  loop->schedule(loop->now(), Renew{*loop, fired});
+  loop->schedule(loop->now(), RepeatingTimer{*loop, fired});
   loop->schedule(loop->now() + std::chrono::seconds(20), [&] { loop->stop(); });  // if the timer is not renewed
   loop->run();
   EXPECT_GT(fired, 1);

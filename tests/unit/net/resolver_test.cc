@@ -10,7 +10,7 @@ namespace klamm::net {
 namespace {
 
 /// Accepts one task, but throws bad_alloc on the first attempt. Threading: post() from any thread.
-class NeedyLoop final : public Loop {
+class OutOfMemoryLoop final : public Loop {
  public:
   void run() override { task_.get_future().get()(); }
   void stop() override {}
@@ -30,7 +30,7 @@ class NeedyLoop final : public Loop {
 };
 
 TEST(Resolver, DeliversResultAfterPostRunsOutOfMemory) {
-  NeedyLoop loop;
+  OutOfMemoryLoop loop;
   Resolver resolver(loop, [](const std::string&, std::uint16_t port) { return numericAddress("127.0.0.1", port); });
   std::size_t found = 0;
   resolver.resolve("somebody.example", 9092, [&found](const auto& addresses) { found = addresses->size(); });

@@ -108,7 +108,7 @@ TEST(Connection, DetectsPeerCloseWhileReadingIsPaused) {
 }
 
 TEST(Connection, HandlerThatPausesOnPeerCloseCanStillSend) {
-  struct Lingering final : Recorder {
+  struct PausingRecorder final : Recorder {
     void onPeerEnded(Connection& connection) override {
       if (ends++ == 0) connection.pauseReading();
       onFrame(connection, Buffer::copyOf("end"));
@@ -116,7 +116,7 @@ TEST(Connection, HandlerThatPausesOnPeerCloseCanStillSend) {
     int ends = 0;
   };
   Loopback net;
-  auto server = std::make_shared<Lingering>();
+  auto server = std::make_shared<PausingRecorder>();
   const Socket peer = connectRaw(net.listen([&] { return server; }));
   peer.halfClose();
   ASSERT_TRUE(server->waitFrames(1));
@@ -182,7 +182,7 @@ TEST(Connection, StartsWithRequestedAddress) {
   std::vector<Endpoint> servers;
   Loopback net([&servers](const std::string&, std::uint16_t) -> Result<std::vector<SocketAddress>> {
     std::vector<SocketAddress> found;
-    for (const Endpoint& one : servers) found.push_back(numericAddress(one.host, one.port).front());
+    for (const Endpoint& endpoint : servers) found.push_back(numericAddress(endpoint.host, endpoint.port).front());
     return found;
   });
   for (int i = 0; i < 2; ++i) servers.push_back(net.listen([] { return std::make_shared<Recorder>(); }));
@@ -214,16 +214,16 @@ TEST(Connection, FailureToWatchSocketAffectsOnlyThatConnection) {
 TEST(Connection, RetriesLookupThatFailedToStart) {
   static std::atomic<bool> isShort;
   isShort = false;
-  struct Needy {  // copied for each thread
-    Needy() = default;
-    Needy(const Needy&) {
+  struct ThrowingLookUp {  // copied for each thread
+    ThrowingLookUp() = default;
+    ThrowingLookUp(const ThrowingLookUp&) {
       if (isShort.exchange(false)) throw std::bad_alloc();
     }
     Result<std::vector<SocketAddress>> operator()(const std::string&, std::uint16_t) const {
       return numericAddress("127.0.0.1", 1);
     }
   };
-  Loopback net{LookUp(Needy())};
+  Loopback net{LookUp(ThrowingLookUp())};
   isShort = true;
   for (const ErrorCode expected : {ErrorCode::ResolveFailed, ErrorCode::NetworkException}) {
     auto client = std::make_shared<Recorder>();
@@ -352,8 +352,8 @@ TEST(Connection, PreservesEachSendersOrder) {
   for (int sender = 0; sender < kSenders; ++sender) {
     senders.emplace_back([&, sender] {
       for (int i = 0; i < kEach; ++i) {
-        BufferChain parts(framed(std::to_string(sender) + " " + std::to_string(i)));
-        ASSERT_TRUE(connection->send(std::move(parts)));
+        BufferChain chain(framed(std::to_string(sender) + " " + std::to_string(i)));
+        ASSERT_TRUE(connection->send(std::move(chain)));
       }
     });
   }
@@ -447,11 +447,11 @@ TEST(Connection, SendsFileRangesBetweenSlices) {
   constexpr std::uint64_t kLength = 2'000'000;
   std::vector<std::byte> head(4);
   storeBigEndian<std::int32_t>(head.data(), 4 + kLength + 5);
-  BufferChain parts(Buffer::adopt(head));
-  parts.add(Part(Buffer::copyOf("head")));
-  parts.add(FileRange{file, 500'003, kLength});
-  parts.add(Part(Buffer::copyOf("tail.")));
-  ASSERT_TRUE(connection->send(std::move(parts)));
+  BufferChain chain(Buffer::adopt(head));
+  chain.add(ChainPart(Buffer::copyOf("head")));
+  chain.add(FileRange{file, 500'003, kLength});
+  chain.add(ChainPart(Buffer::copyOf("tail.")));
+  ASSERT_TRUE(connection->send(std::move(chain)));
   ASSERT_TRUE(server->waitFrames(1));
   std::string expected = "head";
   for (std::uint64_t i = 0; i < kLength; ++i) expected += static_cast<char>('0' + (500'003 + i) % 10);
@@ -464,12 +464,12 @@ TEST(OutputQueue, SendsSmallFileRangesInOneWrite) {
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_DGRAM, 0, sockets), 0);  // each write is one message
   const FileHandle writer(sockets[0]), reader(sockets[1]);
   const auto file = numberedFile(100);
-  BufferChain parts(Buffer::copyOf("head"));
-  parts.add(FileRange{file, 13, 3});
-  parts.add(Part(Buffer::copyOf("-")));
-  parts.add(FileRange{file, 98, 2});
+  BufferChain chain(Buffer::copyOf("head"));
+  chain.add(FileRange{file, 13, 3});
+  chain.add(ChainPart(Buffer::copyOf("-")));
+  chain.add(FileRange{file, 98, 2});
   OutputQueue queue;
-  queue.push(std::move(parts));
+  queue.push(std::move(chain));
   ASSERT_TRUE(queue.writeTo(writer.descriptor(), 1 << 20, true));
   std::string message(100, '\0');
   message.resize(static_cast<std::size_t>(::recv(reader.descriptor(), message.data(), message.size(), 0)));
@@ -481,9 +481,9 @@ TEST(Connection, ClosesWithErrorIfFileIsShorterThanRange) {
   auto server = std::make_shared<Recorder>();
   auto client = std::make_shared<Recorder>();
   const auto connection = net.connect(net.listen([&] { return server; }), client);
-  BufferChain parts;
-  parts.add(FileRange{numberedFile(100), 50, 100});
-  ASSERT_TRUE(connection->send(std::move(parts)));
+  BufferChain chain;
+  chain.add(FileRange{numberedFile(100), 50, 100});
+  ASSERT_TRUE(connection->send(std::move(chain)));
   EXPECT_EQ(client->waitClosed().code(), ErrorCode::IoFailed);
 }
 

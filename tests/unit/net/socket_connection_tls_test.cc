@@ -72,10 +72,10 @@ TEST_F(TlsConnection, ReadsAndEncryptsFileRanges) {
   BufferChain frame;
   std::vector<std::byte> length(4);
   storeBigEndian<std::int32_t>(length.data(), 200'002);
-  frame.add(Part(Buffer::adopt(length)));
-  frame.add(Part(Buffer::copyOf(std::string_view("a"))));
-  frame.add(Part(FileRange{file, 50'000, 200'000}));
-  frame.add(Part(Buffer::copyOf(std::string_view("z"))));
+  frame.add(ChainPart(Buffer::adopt(length)));
+  frame.add(ChainPart(Buffer::copyOf(std::string_view("a"))));
+  frame.add(ChainPart(FileRange{file, 50'000, 200'000}));
+  frame.add(ChainPart(Buffer::copyOf(std::string_view("z"))));
   const auto connection = connect(serve());
   ASSERT_TRUE(client_->waitOpen());
   ASSERT_TRUE(connection->send(frame)) << "the loop should read the file on behalf of this thread";

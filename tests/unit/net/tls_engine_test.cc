@@ -36,8 +36,10 @@ bool has(const Error& error, std::string_view text) { return error.context().fin
 
 TEST(TlsEngine, CompletesHandshakeAndTransfersDataInEachVersion) {
   for (const bool modern : {false, true}) {
-    const auto one = [modern](const TlsSettings& settings) { return modern ? only13(settings) : only12(settings); };
-    TlsPair pair(one(clientSettings()), one(serverSettings(certificates().server)));
+    const auto withVersion = [modern](const TlsSettings& settings) {
+      return modern ? only13(settings) : only12(settings);
+    };
+    TlsPair pair(withVersion(clientSettings()), withVersion(serverSettings(certificates().server)));
     pair.exchange();
     ASSERT_TRUE(pair.client->established() && pair.server->established())
         << pair.clientError.message() << pair.serverError.message();
@@ -178,7 +180,9 @@ TEST(TlsEngine, IdentifiesClientByCertificate) {
 /// In TLS 1.3 the client finishes its handshake before the server rejects it, so its first read returns the alert.
 TEST(TlsEngine, ReportsClientRejectionToBothSides) {
   for (const bool modern : {false, true}) {
-    const auto one = [modern](const TlsSettings& settings) { return modern ? only13(settings) : only12(settings); };
+    const auto withVersion = [modern](const TlsSettings& settings) {
+      return modern ? only13(settings) : only12(settings);
+    };
     const auto refused = [](TlsPair& pair) {
       pair.exchange();
       EXPECT_FALSE(pair.server->established());
@@ -188,11 +192,12 @@ TEST(TlsEngine, ReportsClientRejectionToBothSides) {
       EXPECT_EQ(error.code(), ErrorCode::TlsFailed) << error.message();
       return error;
     };
-    TlsPair none(one(clientSettings()), one(demanding(ClientAuth::Required)));
+    TlsPair none(withVersion(clientSettings()), withVersion(demanding(ClientAuth::Required)));
     EXPECT_TRUE(has(refused(none), "requires a client certificate")) << modern;
     EXPECT_TRUE(has(none.serverError, "the client sent no certificate, but ssl.client.auth is required"))
         << none.serverError.message();
-    TlsPair strange(one(withClientCertificate(certificates().strangeClient)), one(demanding(ClientAuth::Requested)));
+    TlsPair strange(withVersion(withClientCertificate(certificates().strangeClient)),
+                    withVersion(demanding(ClientAuth::Requested)));
     EXPECT_TRUE(has(refused(strange), "the broker rejected the certificate in our key store")) << modern;
     EXPECT_TRUE(has(strange.serverError,
                     "the certificate of the client (CN=client,O=Klamm) was issued by CN=Another CA,O=Klamm"))

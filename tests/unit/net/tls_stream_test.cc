@@ -13,9 +13,9 @@ namespace klamm::net {
 namespace {
 
 /// A misbehaving OpenSSL client on one end of a socket pair. It never reads after the handshake.
-class OddClient {
+class MisbehavingClient {
  public:
-  explicit OddClient(int version) : context_(SSL_CTX_new(TLS_client_method())) {
+  explicit MisbehavingClient(int version) : context_(SSL_CTX_new(TLS_client_method())) {
     EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, sockets_.data()), 0);
     SSL_CTX_set_min_proto_version(context_.get(), version);
     SSL_CTX_set_max_proto_version(context_.get(), version);
@@ -25,11 +25,11 @@ class OddClient {
     SSL_set_bio(ssl_.get(), in_, out_);
     SSL_set_connect_state(ssl_.get());
   }
-  ~OddClient() {
+  ~MisbehavingClient() {
     for (const int socket : sockets_) ::close(socket);
   }
-  OddClient(const OddClient&) = delete;
-  OddClient& operator=(const OddClient&) = delete;
+  MisbehavingClient(const MisbehavingClient&) = delete;
+  MisbehavingClient& operator=(const MisbehavingClient&) = delete;
 
   [[nodiscard]] int serverSocket() const { return sockets_[1]; }
   [[nodiscard]] SSL* ssl() const { return ssl_.get(); }
@@ -57,10 +57,10 @@ class OddClient {
   BIO* out_ = nullptr;
 };
 
-/// A server stream that has completed its handshake with an OddClient.
+/// A server stream that has completed its handshake with an MisbehavingClient.
 class TlsStreamTest : public testing::Test {
  protected:
-  void shakeHands(OddClient& client) {
+  void shakeHands(MisbehavingClient& client) {
     auto made = TlsStream::make(contextOf(serverSettings(certificates().server), TlsRole::Server), "", "TLS handshake");
     ASSERT_TRUE(made);
     stream_ = *std::move(made);
@@ -87,7 +87,7 @@ class TlsStreamTest : public testing::Test {
 };
 
 TEST_F(TlsStreamTest, RejectsRenegotiation) {
-  OddClient client(TLS1_2_VERSION);
+  MisbehavingClient client(TLS1_2_VERSION);
   shakeHands(client);
   ASSERT_EQ(SSL_renegotiate(client.ssl()), 1);
   client.continueHandshake();
@@ -98,7 +98,7 @@ TEST_F(TlsStreamTest, RejectsRenegotiation) {
 
 /// Every KeyUpdate request triggers a KeyUpdate response. The responses pile up if the peer does not read.
 TEST_F(TlsStreamTest, LimitsKeyUpdateResponsesThatPeerDoesNotRead) {
-  OddClient client(TLS1_3_VERSION);
+  MisbehavingClient client(TLS1_3_VERSION);
   shakeHands(client);
   Status status;
   int updates = 0;

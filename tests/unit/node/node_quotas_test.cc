@@ -50,7 +50,7 @@ class NodeQuotas : public NodeRequests {
   }
   static Buffer withoutSize(const BufferChain& frame) {
     std::string bytes;
-    for (const Part& part : frame.list()) bytes += std::get<Buffer>(part).text();
+    for (const ChainPart& part : frame.parts()) bytes += std::get<Buffer>(part).text();
     return Buffer::copyOf(bytes).slice(4);
   }
 

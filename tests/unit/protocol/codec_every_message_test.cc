@@ -44,10 +44,10 @@ TEST(EveryMessage, EncodesIdenticallyAsOneSliceOrInParts) {
   forEveryMessageAndVersion([](const MessageInfo& info, std::int16_t version, Random& random) {
     AnyMessage message(info);
     message.fill(random, version);
-    const Encodable one{std::as_const(message).get(), version};
-    const auto slice = encodeAll({&one, 1}, {.contiguous = true});
+    const Encodable encodable{std::as_const(message).get(), version};
+    const auto slice = encodeAll({&encodable, 1}, {.contiguous = true});
     ASSERT_TRUE(slice);
-    ASSERT_LE(slice->list().size(), 1U);
+    ASSERT_LE(slice->parts().size(), 1U);
     ASSERT_EQ(slice->buffer(), encodeAny(std::as_const(message).get(), version).value());
   });
 }

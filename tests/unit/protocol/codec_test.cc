@@ -24,8 +24,8 @@ using ::testing::HasSubstr;
 
 template <class M>
 std::string hexOf(const M& message, std::int16_t version) {
-  const auto parts = encode(message, version);
-  return parts ? toHex(joined(*parts)) : parts.error().message();
+  const auto chain = encode(message, version);
+  return chain ? toHex(joined(*chain)) : chain.error().message();
 }
 
 template <class M>
@@ -84,28 +84,28 @@ TEST(Codec, SplicesRecordsByReferenceAndCopiesSmallOnes) {
   request.topicData[0].name = "t";
   partitions.push_back({.index = 0, .records = BufferChain(large)});
   partitions.push_back({.index = 1, .records = BufferChain(Buffer::copyOf("small"))});
-  const auto parts = encode(request, 3);
-  ASSERT_TRUE(parts);
-  ASSERT_EQ(parts->list().size(), 3U);
-  EXPECT_EQ(std::get<Buffer>(parts->list()[1]).data(), large.data());
-  EXPECT_EQ(std::get<Buffer>(parts->list()[0]).owner(), std::get<Buffer>(parts->list()[2]).owner())
+  const auto chain = encode(request, 3);
+  ASSERT_TRUE(chain);
+  ASSERT_EQ(chain->parts().size(), 3U);
+  EXPECT_EQ(std::get<Buffer>(chain->parts()[1]).data(), large.data());
+  EXPECT_EQ(std::get<Buffer>(chain->parts()[0]).owner(), std::get<Buffer>(chain->parts()[2]).owner())
       << "the other parts should share one allocation";
-  EXPECT_EQ(toHex(std::get<Buffer>(parts->list()[0])),
+  EXPECT_EQ(toHex(std::get<Buffer>(chain->parts()[0])),
             squeezed("ffff ffff 00000001 00000001 0001 74 00000002 00000000 00001388"));
-  EXPECT_EQ(toHex(std::get<Buffer>(parts->list()[2])), squeezed("00000001 00000005 736d616c6c"));
-  EXPECT_EQ(parts->size(), encodedSize(request, 3).value());
+  EXPECT_EQ(toHex(std::get<Buffer>(chain->parts()[2])), squeezed("00000001 00000005 736d616c6c"));
+  EXPECT_EQ(chain->size(), encodedSize(request, 3).value());
 }
 
 TEST(Codec, PassesFileRangeThroughAndRefusesToCopyIt) {
   FetchResponse response;
   BufferChain records;
-  records.add(Part(FileRange{.file = std::make_shared<FileHandle>(-1), .offset = 7, .length = 9}));
+  records.add(ChainPart(FileRange{.file = std::make_shared<FileHandle>(-1), .offset = 7, .length = 9}));
   auto& partition = response.responses.emplace_back().partitions.emplace_back();
   partition.records = records;
-  const auto parts = encode(response, 12);
-  ASSERT_TRUE(parts);
-  ASSERT_EQ(parts->list().size(), 3U);
-  EXPECT_EQ(std::get<FileRange>(parts->list()[1]), std::get<FileRange>(records.list()[0]));
+  const auto chain = encode(response, 12);
+  ASSERT_TRUE(chain);
+  ASSERT_EQ(chain->parts().size(), 3U);
+  EXPECT_EQ(std::get<FileRange>(chain->parts()[1]), std::get<FileRange>(records.parts()[0]));
   const auto copied = encodeToBuffer(response, 12);
   ASSERT_FALSE(copied);
   EXPECT_THAT(copied.error().context(), HasSubstr("responses[0].partitions[0].records"));
@@ -150,11 +150,11 @@ TEST(Codec, IgnoresTrailingBytesAndReportsBytesRead) {
 
 TEST(Codec, RejectsAValueThatTheVersionCannotCarry) {
   const HeartbeatRequest request{.groupInstanceId = "static"};
-  const auto parts = encode(request, 2);
-  ASSERT_FALSE(parts);
-  EXPECT_EQ(parts.error().code(), ErrorCode::UnsupportedVersion);
+  const auto chain = encode(request, 2);
+  ASSERT_FALSE(chain);
+  EXPECT_EQ(chain.error().code(), ErrorCode::UnsupportedVersion);
   EXPECT_EQ(
-      parts.error().context(),
+      chain.error().context(),
       "HeartbeatRequest v2: field groupInstanceId: a value other than the default cannot be sent in this version");
   EXPECT_TRUE(encode(request, 3));
 }
@@ -165,9 +165,9 @@ TEST(Codec, DropsAnIgnorableValueThatTheVersionCannotCarry) {
 }
 
 TEST(Codec, RejectsNullInNonNullableVersion) {
-  const auto parts = encode(MetadataRequest{.topics = std::nullopt}, 0);
-  ASSERT_FALSE(parts);
-  EXPECT_EQ(parts.error().context(), "MetadataRequest v0: field topics: null cannot be sent in this version");
+  const auto chain = encode(MetadataRequest{.topics = std::nullopt}, 0);
+  ASSERT_FALSE(chain);
+  EXPECT_EQ(chain.error().context(), "MetadataRequest v0: field topics: null cannot be sent in this version");
   MetadataResponse response;
   response.topics.resize(3);
   for (auto& topic : response.topics) topic.name = "t";
@@ -177,9 +177,9 @@ TEST(Codec, RejectsNullInNonNullableVersion) {
 }
 
 TEST(Codec, RejectsStringLongerThanKafkaAllows) {
-  const auto parts = encode(HeartbeatRequest{.groupId = std::string(32768, 'g')}, 4);
-  ASSERT_FALSE(parts);
-  EXPECT_EQ(parts.error().code(), ErrorCode::IllegalArgument);
+  const auto chain = encode(HeartbeatRequest{.groupId = std::string(32768, 'g')}, 4);
+  ASSERT_FALSE(chain);
+  EXPECT_EQ(chain.error().code(), ErrorCode::IllegalArgument);
   EXPECT_TRUE(encode(HeartbeatRequest{.groupId = std::string(32767, 'g')}, 4));
 }
 

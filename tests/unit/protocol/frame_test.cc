@@ -15,8 +15,8 @@ namespace {
 using ::testing::HasSubstr;
 
 /// Checks and removes a frame's size.
-Buffer unframed(const BufferChain& parts) {
-  const Buffer all = joined(parts);
+Buffer unframed(const BufferChain& chain) {
+  const Buffer all = joined(chain);
   EXPECT_EQ(loadBigEndian<std::int32_t>(all.data()), static_cast<std::int32_t>(all.size() - 4));
   return all.slice(4);
 }

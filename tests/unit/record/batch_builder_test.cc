@@ -197,9 +197,9 @@ TEST(BatchBuilder, ExtendedBatchHasTheSameBytesHoweverItIsClosed) {
     const BatchFields fields{.compression = {codec, {}}, .producerId = 5, .producerEpoch = 1, .baseSequence = 77};
     const std::string expected = toHex(*build(false).close(fields));
     EXPECT_EQ(toHex(*build(true).close(fields)), expected);
-    const BufferChain parts = *build(true).closeAsChain({.compression = fields.compression});
-    EXPECT_EQ(parts.list().size() > 1, codec == CompressionType::None) << "only compression should copy the records";
-    EXPECT_EQ(toHex(joined(withProducerState(parts, 5, 1, 77))), expected);
+    const BufferChain chain = *build(true).closeAsChain({.compression = fields.compression});
+    EXPECT_EQ(chain.parts().size() > 1, codec == CompressionType::None) << "only compression should copy the records";
+    EXPECT_EQ(toHex(joined(withProducerState(chain, 5, 1, 77))), expected);
   }
   EXPECT_EQ(toHex(build(true).copy(CompressionType::Lz4)), toHex(*build(false).close({})));
 }

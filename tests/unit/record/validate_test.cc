@@ -15,7 +15,7 @@ namespace {
 
 using namespace test;  // NOLINT(google-build-using-namespace)
 
-ValidationResult validated(std::vector<std::byte> bytes, const BatchRules& rules = {}) {
+ValidationResult validated(std::vector<std::byte> bytes, const ValidationRules& rules = {}) {
   updateCrc(bytes);
   const auto batch = RecordBatchView::parse(Buffer::adopt(std::move(bytes)));
   EXPECT_TRUE(batch);

@@ -26,7 +26,7 @@ HttpResponse jsonResponse(const std::string& key) {
 
 class MskIam : public FakeProvider {
  protected:
-  std::shared_ptr<const CredentialSource> source() { return mskTokens(jaas, environment, {}, seams()); }
+  std::shared_ptr<const CredentialSource> source() { return mskTokens(jaas, environment, {}, dependencies()); }
   /// Returns the URL in a login's token, or the error.
   static std::string urlIn(const std::string& message) {
     return message.starts_with("n,,") ? *fromBase64Url(message.substr(16, message.size() - 18)) : message;

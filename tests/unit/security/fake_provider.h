@@ -22,7 +22,7 @@ class FakeProvider : public testing::Test {
   FakeProvider() { std::filesystem::create_directories(folder); }
   ~FakeProvider() override { std::filesystem::remove_all(folder); }
 
-  TokenSeams seams() {
+  TokenDependencies dependencies() {
     return {&clock, [this](const HttpRequest& request, const std::atomic<bool>&) -> Result<HttpResponse> {
               requests.push_back(request);
               if (responses.contains(request.url)) return responses.at(request.url);

@@ -37,7 +37,7 @@ class OAuthClient : public FakeProvider {
   std::string logInWithEndpoint(HttpResponse response) {
     keys["sasl.oauthbearer.token.endpoint.url"] = kEndpoint;
     responses[kEndpoint] = std::move(response);
-    const auto source = oidcTokens(inputs(), *jaasOf(inputs().lookUp), {}, seams());
+    const auto source = oidcTokens(inputs(), *jaasOf(inputs().lookUp), {}, dependencies());
     return source ? logIn(**source) : source.error().context();
   }
 

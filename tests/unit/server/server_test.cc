@@ -87,7 +87,7 @@ class ServerTest : public testing::Test {
     return !connection->isClosed() && connection->sent.size() == 1;
   }
   static std::int32_t correlationOf(const BufferChain& sent) {
-    return loadBigEndian<std::int32_t>(std::get<Buffer>(sent.list().front()).data() + 4);
+    return loadBigEndian<std::int32_t>(std::get<Buffer>(sent.parts().front()).data() + 4);
   }
   void respond() {
     ResponseSlot slot = std::move(parked.front());
@@ -254,7 +254,7 @@ TEST_F(ServerTest, AnUnsupportedApiVersionsRequestGetsAVersion0ResponseWithTheSu
   connection->receive(frame(ApiKey::ApiVersions, 99, 7));
   ASSERT_EQ(connection->sent.size(), 1U);
   EXPECT_EQ(correlationOf(connection->sent[0]), 7);
-  const Buffer bytes = std::get<Buffer>(connection->sent[0].list().front());
+  const Buffer bytes = std::get<Buffer>(connection->sent[0].parts().front());
   const auto response = protocol::decode<protocol::ApiVersionsResponse>(bytes.slice(8), 0);
   ASSERT_TRUE(response);
   EXPECT_EQ(response->errorCode, ErrorCode::UnsupportedVersion);

@@ -143,7 +143,7 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
     }
     keepWithinLog(admin, offsets);
   } else if (const auto time = arguments.text("to-datetime")) {
-    const auto millis = parseDateTime(*time, AfterPoint::Milliseconds);
+    const auto millis = parseDateTime(*time, SubsecondDigits::Milliseconds);
     if (!millis) throw UsageError("'" + *time + "' is not a time of the form YYYY-MM-DDTHH:mm:ss.sss[Z|+hh:mm]");
     offsets = atTime(admin, partitions, *millis);
   } else if (const auto duration = arguments.text("by-duration")) {

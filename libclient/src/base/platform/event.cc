@@ -45,8 +45,9 @@ Event::~Event() {
 void Event::signal() noexcept {
   const klamm::detail::CancellationGuard noCancel;
   const int before = errno;
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const auto written = ::write(ends_[1], &one, sizeof(one));  // a full pipe is readable already
+  const std::uint64_t increment = 1;
+  [[maybe_unused]] const auto written =
+      ::write(ends_[1], &increment, sizeof(increment));  // a full pipe is readable already
   errno = before;
 }
 

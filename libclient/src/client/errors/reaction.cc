@@ -11,15 +11,15 @@ using protocol::ApiKey;
 using enum Reaction;
 
 /// A request's target, which determines how to react to a lost response.
-enum class Role : std::uint8_t { Leader, Coordinator, Controller, Any };
+enum class RequestTarget : std::uint8_t { Leader, Coordinator, Controller, Any };
 
-Role roleOf(ApiKey api) noexcept {
+RequestTarget targetOf(ApiKey api) noexcept {
   switch (api) {
     case ApiKey::Produce:
     case ApiKey::Fetch:
     case ApiKey::ListOffsets:
     case ApiKey::OffsetForLeaderEpoch:
-      return Role::Leader;
+      return RequestTarget::Leader;
     case ApiKey::OffsetCommit:
     case ApiKey::OffsetFetch:
     case ApiKey::JoinGroup:
@@ -33,7 +33,7 @@ Role roleOf(ApiKey api) noexcept {
     case ApiKey::DeleteGroups:
     case ApiKey::OffsetDelete:
     case ApiKey::ShareGroupDescribe:
-      return Role::Coordinator;
+      return RequestTarget::Coordinator;
     case ApiKey::CreateTopics:
     case ApiKey::DeleteTopics:
     case ApiKey::CreatePartitions:
@@ -41,9 +41,9 @@ Role roleOf(ApiKey api) noexcept {
     case ApiKey::AlterPartitionReassignments:
     case ApiKey::ListPartitionReassignments:
     case ApiKey::UpdateFeatures:
-      return Role::Controller;
+      return RequestTarget::Controller;
     default:
-      return Role::Any;
+      return RequestTarget::Any;
   }
 }
 
@@ -133,25 +133,29 @@ bool retriesUnexpected(ApiKey api) noexcept {
   return api == ApiKey::ListOffsets || api == ApiKey::OffsetForLeaderEpoch;
 }
 
-struct StoredRow {
+struct BatchInLogRow {
   ErrorCode code;
-  Stored stored;
+  BatchInLog stored;
 };
 
-constexpr StoredRow kStored[] = {
-    {ErrorCode::OutOfOrderSequenceNumber, Stored::No},   {ErrorCode::UnknownProducerId, Stored::No},
-    {ErrorCode::MessageTooLarge, Stored::NotThisTime},   {ErrorCode::RecordListTooLarge, Stored::NotThisTime},
-    {ErrorCode::InvalidRecord, Stored::NotThisTime},     {ErrorCode::CorruptMessage, Stored::NotThisTime},
-    {ErrorCode::NotEnoughReplicas, Stored::NotThisTime}, {ErrorCode::TopicAuthorizationFailed, Stored::NotThisTime},
-    {ErrorCode::InvalidTimestamp, Stored::NotThisTime},
+constexpr BatchInLogRow kBatchInLogRows[] = {
+    {ErrorCode::OutOfOrderSequenceNumber, BatchInLog::No},
+    {ErrorCode::UnknownProducerId, BatchInLog::No},
+    {ErrorCode::MessageTooLarge, BatchInLog::NotThisTime},
+    {ErrorCode::RecordListTooLarge, BatchInLog::NotThisTime},
+    {ErrorCode::InvalidRecord, BatchInLog::NotThisTime},
+    {ErrorCode::CorruptMessage, BatchInLog::NotThisTime},
+    {ErrorCode::NotEnoughReplicas, BatchInLog::NotThisTime},
+    {ErrorCode::TopicAuthorizationFailed, BatchInLog::NotThisTime},
+    {ErrorCode::InvalidTimestamp, BatchInLog::NotThisTime},
 };
 
 }  // namespace
 
-Stored storedAfter(ErrorCode code) noexcept {
-  const auto* const at =
-      std::find_if(std::begin(kStored), std::end(kStored), [code](const StoredRow& row) { return row.code == code; });
-  return at == std::end(kStored) ? Stored::Maybe : at->stored;
+BatchInLog storedAfter(ErrorCode code) noexcept {
+  const auto* const at = std::find_if(std::begin(kBatchInLogRows), std::end(kBatchInLogRows),
+                                      [code](const BatchInLogRow& row) { return row.code == code; });
+  return at == std::end(kBatchInLogRows) ? BatchInLog::Maybe : at->stored;
 }
 
 Reaction reactionTo(ApiKey api, ErrorCode code) noexcept {
@@ -161,12 +165,12 @@ Reaction reactionTo(ApiKey api, ErrorCode code) noexcept {
   for (const Row& row : kReactions) {
     if (row.api == api && row.code == code) return row.reaction;
   }
-  const Role role = roleOf(api);
-  if (role == Role::Controller) {  // a controller's topic errors are final, even those that other APIs retry
+  const RequestTarget target = targetOf(api);
+  if (target == RequestTarget::Controller) {  // a controller's topic errors are final, even those that other APIs retry
     const CodeRow* row = find(kControllerCodeRows, code);
     return row != nullptr ? row->reaction : Fail;
   }
-  if (role == Role::Coordinator) {
+  if (target == RequestTarget::Coordinator) {
     if (const CodeRow* row = find(kCoordinatorCodeRows, code)) return row->reaction;
   }
   if (const CodeRow* row = find(kCommonRows, code)) return row->reaction;

@@ -57,11 +57,11 @@ enum class Reaction : std::uint8_t {
 }
 
 /// Whether a batch is in the log, as far as an idempotent producer can tell from a Produce response.
-enum class Stored : std::uint8_t {
+enum class BatchInLog : std::uint8_t {
   Maybe,        ///< this attempt or an earlier one may be in the log
   No,           ///< no attempt is in the log
   NotThisTime,  ///< rejected before the duplicate check, so an earlier attempt may be in the log
 };
-[[nodiscard]] Stored storedAfter(ErrorCode code) noexcept;
+[[nodiscard]] BatchInLog storedAfter(ErrorCode code) noexcept;
 
 }  // namespace klamm::client

@@ -52,17 +52,17 @@ class StderrSink {
 }  // namespace
 
 std::string RepeatFilter::pass(std::string_view line, TimePoint now) {
-  if (seen_.size() > kRemembered) seen_.clear();
-  auto at = seen_.find(line);
-  if (at == seen_.end()) at = seen_.emplace(line, Seen{}).first;
-  Seen& seen = at->second;
-  if (now < seen.again) {
-    ++seen.heldBack;
+  if (histories_.size() > kRemembered) histories_.clear();
+  auto at = histories_.find(line);
+  if (at == histories_.end()) at = histories_.emplace(line, LineHistory{}).first;
+  LineHistory& history = at->second;
+  if (now < history.quietUntil) {
+    ++history.suppressed;
     return {};
   }
-  seen.again = now + kPause;
-  const int heldBack = std::exchange(seen.heldBack, 0);
-  return heldBack == 0 ? std::string(line) : fmt::format("{} (repeated {} more times)", line, heldBack);
+  history.quietUntil = now + kPause;
+  const int suppressed = std::exchange(history.suppressed, 0);
+  return suppressed == 0 ? std::string(line) : fmt::format("{} (repeated {} more times)", line, suppressed);
 }
 
 std::optional<LogLevel> parseLogLevel(std::string_view text) {

@@ -18,11 +18,11 @@ class RepeatFilter {
   [[nodiscard]] std::string pass(std::string_view line, TimePoint now);
 
  private:
-  struct Seen {
-    TimePoint again = {};
-    int heldBack = 0;
+  struct LineHistory {
+    TimePoint quietUntil = {};
+    int suppressed = 0;
   };
-  std::map<std::string, Seen, std::less<>> seen_;
+  std::map<std::string, LineHistory, std::less<>> histories_;
 };
 
 /// Parses a value of KLAMM_LOG, in any case.

@@ -34,11 +34,11 @@ void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoi
       Entry& entry = entries_[*lookupKey];
       entry.waiters.reserve(entry.waiters.size() + 1);  // nothing may throw once the task is posted
       // Each waiter has its own deadline, independent of the request.
-      loop_.post([this, lookupKey, deadline, starts = !entry.lookup] {
+      loop_.post([this, lookupKey, deadline, starts = !entry.isLookingUp] {
         loop_.schedule(deadline, [this, lookupKey] { expire(*lookupKey); });
         if (starts) send(lookupKey);
       });
-      if (!std::exchange(entry.lookup, true)) entry.startedAt = loop_.now();
+      if (!std::exchange(entry.isLookingUp, true)) entry.startedAt = loop_.now();
       entry.waiters.push_back({deadline, std::move(callback)});
       return;
     }
@@ -56,7 +56,7 @@ bool CoordinatorDriver::isFailing(CoordinatorType type, std::string_view key) co
   {
     MutexLock lock(mutex_);
     const auto at = entries_.find(Key(type, key));
-    if (at == entries_.end() || !at->second.lookup) return false;
+    if (at == entries_.end() || !at->second.isLookingUp) return false;
     if (at->second.failures > 0) return true;
     // The last connection failure may be older than the lookup, so a quick response gets its chance.
     if (loop_.now() < at->second.startedAt + settings_.retryBackoff) return false;
@@ -73,20 +73,20 @@ void CoordinatorDriver::markUnknown(CoordinatorType type, std::string_view key, 
 // ---- Loop thread ---------------------------------------------------------------------------------------------------
 
 /// Up to v3 a request names one key. Later versions take a list.
-void CoordinatorDriver::send(const KeyPtr& held) {
+void CoordinatorDriver::send(const KeyPtr& key) {
   network_.sendBuilt<protocol::FindCoordinatorRequest>(
       kAnyNode, Channel::General,
-      [held](std::int16_t version) -> Result<protocol::FindCoordinatorRequest> {
+      [key](std::int16_t version) -> Result<protocol::FindCoordinatorRequest> {
         protocol::FindCoordinatorRequest request;
-        request.keyType = static_cast<std::int8_t>(held->first);
+        request.keyType = static_cast<std::int8_t>(key->first);
         if (protocol::versions::find_coordinator_request::kKey.contains(version))
-          request.key = held->second;
+          request.key = key->second;
         else
-          request.coordinatorKeys = {held->second};
+          request.coordinatorKeys = {key->second};
         return request;
       },
       {.timeout = settings_.requestTimeout},
-      [this, held](Result<protocol::FindCoordinatorResponse> response) { onResponse(held, std::move(response)); });
+      [this, key](Result<protocol::FindCoordinatorResponse> response) { onResponse(key, std::move(response)); });
 }
 
 void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> response) {
@@ -122,7 +122,7 @@ void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
     MutexLock lock(mutex_);
     Entry& entry = entries_[*key];
     entry.node = node.id;
-    entry.lookup = false;
+    entry.isLookingUp = false;
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
@@ -145,7 +145,7 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
       loop_.schedule(again, [this, key] { send(key); });
       return;
     }
-    entry.lookup = false;
+    entry.isLookingUp = false;
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
@@ -153,7 +153,7 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
 }
 
 void CoordinatorDriver::expire(const Key& key) {
-  std::vector<Callback> late;
+  std::vector<Callback> expired;
   Error cause;
   {
     MutexLock lock(mutex_);
@@ -163,15 +163,15 @@ void CoordinatorDriver::expire(const Key& key) {
     const TimePoint now = loop_.now();
     std::erase_if(at->second.waiters, [&](Waiter& one) {
       if (one.deadline > now) return false;
-      late.push_back(std::move(one.callback));
+      expired.push_back(std::move(one.callback));
       return true;
     });
   }
-  if (late.empty()) return;
+  if (expired.empty()) return;
   if (!cause) cause = network_.status(kAnyNode, Channel::General).lastFailure;
   const Error error(ErrorCode::RequestTimedOut,
                     cause ? "no coordinator found: " + causeOf(cause) : "no coordinator found in time");
-  for (Callback& callback : late) callback(fail(error));
+  for (Callback& callback : expired) callback(fail(error));
 }
 
 void CoordinatorDriver::shutDown(const Error& reason) {

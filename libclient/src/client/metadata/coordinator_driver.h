@@ -42,7 +42,7 @@ class CoordinatorDriver final : public CoordinatorFinder {
   };
   struct Entry {
     std::optional<NodeId> node = {};
-    bool lookup = false;       ///< true during a request or backoff
+    bool isLookingUp = false;  ///< true during a request or backoff
     TimePoint startedAt = {};  ///< of the lookup
     std::uint32_t failures = 0;
     std::vector<Waiter> waiters = {};

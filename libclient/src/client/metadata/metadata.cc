@@ -82,14 +82,15 @@ Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint 
     std::optional<Result<Snapshot>> result = {};
   };
   const auto wait = std::make_shared<Wait>();  // shared, because the waiter may outlive this call
-  const auto give = [wait](Result<Snapshot> result) {
+  const auto complete = [wait](Result<Snapshot> result) {
     const MutexLock lock(wait->mutex);
     if (!wait->result) wait->result = std::move(result);
     wait->arrived.notifyAll();
   };
   // A failing client may destroy the waiter without calling it.
-  std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(outOfMemory())); });
-  metadata.await(after, deadline, [give, lost = std::move(lost)](Result<Snapshot> result) { give(std::move(result)); });
+  std::shared_ptr<void> lost(nullptr, [complete](void*) { complete(fail(outOfMemory())); });
+  metadata.await(after, deadline,
+                 [complete, lost = std::move(lost)](Result<Snapshot> result) { complete(std::move(result)); });
   const MutexLock lock(wait->mutex);
   wait->arrived.wait(wait->mutex, [&] { return wait->result.has_value(); });
   return *std::move(wait->result);

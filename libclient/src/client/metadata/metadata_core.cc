@@ -27,9 +27,11 @@ PartitionMetadata partitionOf(const Response::MetadataResponsePartition& from) {
 
 /// Returns true if the topic or any of its partitions has a transient error.
 bool isRetriableFailure(const TopicMetadata& topic) {
-  const auto passes = [](ErrorCode error) { return client::isRetriableFailure(protocol::ApiKey::Metadata, error); };
-  return passes(topic.error) || std::any_of(topic.partitions.begin(), topic.partitions.end(),
-                                            [&](const auto& one) { return passes(one.error); });
+  const auto isTransient = [](ErrorCode error) {
+    return client::isRetriableFailure(protocol::ApiKey::Metadata, error);
+  };
+  return isTransient(topic.error) || std::any_of(topic.partitions.begin(), topic.partitions.end(),
+                                                 [&](const auto& one) { return isTransient(one.error); });
 }
 
 bool hasSameLeaders(const TopicMetadata& topic, const TopicMetadata* before) {
@@ -85,23 +87,23 @@ void MetadataCore::setTopics(std::vector<std::string> topics) {
     return !allTopics_ || known == nullptr || isRetriableFailure(*known);
   });
   topics_ = std::move(wanted);
-  if (needsUpdate) wantAtOnce();
+  if (needsUpdate) requestImmediateUpdate();
 }
 
 void MetadataCore::setTopicIds(std::vector<Uuid> ids) {
   topicIds_ = std::move(ids);
   const auto isKnown = [this](const Uuid& id) { return snapshot_->topic(id) != nullptr; };
   if (std::all_of(topicIds_.begin(), topicIds_.end(), isKnown)) return;
-  wantAtOnce();
+  requestImmediateUpdate();
 }
 
 void MetadataCore::setAllTopics(bool all) {
-  if (all && !allTopics_) wantAtOnce();
+  if (all && !allTopics_) requestImmediateUpdate();
   allTopics_ = all;
 }
 
-void MetadataCore::wantAtOnce() {
-  ++wants_;
+void MetadataCore::requestImmediateUpdate() {
+  ++requestedUpdates_;
   skipBackoff();
 }
 
@@ -117,7 +119,7 @@ bool MetadataCore::shouldSend(TimePoint now) const { return now >= nextAttempt()
 
 TimePoint MetadataCore::nextAttempt() const {
   if (inFlight_) return TimePoint::max();
-  return wants_ > servedWants_ || !newTopics_.empty() ? notBefore_ : std::max(staleAt_, notBefore_);
+  return requestedUpdates_ > completedUpdates_ || !newTopics_.empty() ? notBefore_ : std::max(staleAt_, notBefore_);
 }
 
 protocol::MetadataRequest MetadataCore::request(TimePoint now) {
@@ -127,7 +129,7 @@ protocol::MetadataRequest MetadataCore::request(TimePoint now) {
   if (now >= std::min(staleAt_, notBefore_ + backoff_.limit)) repeats_ = 0;  // this is no retry
   if (!awaitedSince_) awaitedSince_ = now;
   inFlight_ = true;
-  sentWants_ = wants_;
+  sentUpdates_ = requestedUpdates_;
   hasNewInterest_ = false;
   sentAllTopics_ = allTopics_;
   protocol::MetadataRequest request;
@@ -152,7 +154,7 @@ protocol::MetadataRequest MetadataCore::request(TimePoint now) {
 MetadataCore::Outcome MetadataCore::onFailure(TimePoint now, Random& random) {
   inFlight_ = false;
   notBefore_ = now + backoff_.after(++failures_, random);
-  if (wants_ == servedWants_) ++wants_;
+  if (requestedUpdates_ == completedUpdates_) ++requestedUpdates_;
   repeats_ = 0;
   if (!rebootstrap_ || now - awaitedSince_.value_or(now) < rebootstrapTrigger_) return Outcome::Failed;
   awaitedSince_ = now;
@@ -175,14 +177,14 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   for (const auto& broker : response.brokers) {
     next->nodes[broker.nodeId] = {.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack};
   }
-  bool again = false;
+  bool needsRetry = false;
   bool isRepeat = !response.topics.empty();
   Duration maxAge = maxAge_;
   for (const auto& from : response.topics) {
     if (!from.name) continue;
     auto topic = merged(from, *next, now);
     if (!sentAllTopics_ || isInUse(topic->name)) {
-      again = again || isRetriableFailure(*topic);
+      needsRetry = needsRetry || isRetriableFailure(*topic);
       isRepeat = isRepeat && hasSameLeaders(*topic, snapshot_->topic(topic->name));
     }
     if (topic->error == ErrorCode::TopicAuthorizationFailed && topics_.contains(topic->name))
@@ -194,7 +196,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   for (const auto& [name, until] : touched_) refuseIfTooLong(name, *next);
   snapshot_ = std::move(next);
   inFlight_ = false;
-  servedWants_ = sentWants_;
+  completedUpdates_ = sentUpdates_;
   if (!isPartial_) {
     staleAt_ = now + maxAge;
     comparesEpochs_ = true;
@@ -202,7 +204,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   awaitedSince_.reset();
   failures_ = 0;
   repeats_ = isRepeat ? repeats_ + 1 : 0;
-  if (again && wants_ == servedWants_) ++wants_;
+  if (needsRetry && requestedUpdates_ == completedUpdates_) ++requestedUpdates_;
   if (!hasNewInterest_) notBefore_ = now + backoff_.after(repeats_, random);
   return Outcome::Updated;
 }

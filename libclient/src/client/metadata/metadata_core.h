@@ -39,7 +39,7 @@ class MetadataCore {
   void setTopics(std::vector<std::string> topics);
   void setTopicIds(std::vector<Uuid> ids);
   void setAllTopics(bool all);
-  void requestUpdate() { ++wants_; }
+  void requestUpdate() { ++requestedUpdates_; }
   /// Makes the next full response count even if its leader epochs are lower, as those of a restored cluster are.
   void forgetEpochs() noexcept { comparesEpochs_ = false; }
   /// Returns true if the snapshot was replaced.
@@ -61,9 +61,11 @@ class MetadataCore {
 
  private:
   /// Requests an update without a back-off, for a topic that no request has named yet.
-  void wantAtOnce();
+  void requestImmediateUpdate();
   void skipBackoff();
-  [[nodiscard]] bool wantsFullUpdate(TimePoint now) const { return wants_ > servedWants_ || now >= staleAt_; }
+  [[nodiscard]] bool wantsFullUpdate(TimePoint now) const {
+    return requestedUpdates_ > completedUpdates_ || now >= staleAt_;
+  }
   [[nodiscard]] bool isInUse(std::string_view topic) const {
     return topics_.contains(topic) || touched_.contains(topic);
   }
@@ -85,11 +87,11 @@ class MetadataCore {
   std::vector<Uuid> topicIds_;
   bool allTopics_ = false;
 
-  std::uint64_t wants_ = 0;        ///< incremented each time a full update is needed
-  std::uint64_t servedWants_ = 0;  ///< value of wants_ when the last successful request was sent
-  std::uint64_t sentWants_ = 0;    ///< value of wants_ when the request in flight was sent
-  bool sentAllTopics_ = false;     ///< value of allTopics_ when the request in flight was sent
-  bool isPartial_ = false;         ///< of the request in flight
+  std::uint64_t requestedUpdates_ = 0;  ///< incremented each time a full update is needed
+  std::uint64_t completedUpdates_ = 0;  ///< value of requestedUpdates_ when the last successful request was sent
+  std::uint64_t sentUpdates_ = 0;       ///< value of requestedUpdates_ when the request in flight was sent
+  bool sentAllTopics_ = false;          ///< value of allTopics_ when the request in flight was sent
+  bool isPartial_ = false;              ///< of the request in flight
   bool inFlight_ = false;
   TimePoint notBefore_ = {};     ///< back-off
   bool hasNewInterest_ = false;  ///< skipBackoff() was called after the last request

@@ -41,32 +41,32 @@ Snapshot MetadataDriver::snapshot() const {
 
 void MetadataDriver::touch(std::string_view topic) {
   MutexLock lock(mutex_);
-  if (core_.touch(topic, loop_.now())) kickLocked();
+  if (core_.touch(topic, loop_.now())) scheduleRunLocked();
 }
 
 void MetadataDriver::setTopics(std::vector<std::string> topics) {
   MutexLock lock(mutex_);
   core_.setTopics(std::move(topics));
-  kickLocked();
+  scheduleRunLocked();
 }
 
 void MetadataDriver::setTopicIds(std::vector<Uuid> ids) {
   MutexLock lock(mutex_);
   core_.setTopicIds(std::move(ids));
-  kickLocked();
+  scheduleRunLocked();
 }
 
 void MetadataDriver::setAllTopics(bool all) {
   MutexLock lock(mutex_);
   core_.setAllTopics(all);
-  kickLocked();
+  scheduleRunLocked();
 }
 
 void MetadataDriver::requestUpdate(std::string_view why) {
   log_.debug("metadata: retrying: {}", why);
   MutexLock lock(mutex_);
   core_.requestUpdate();
-  kickLocked();
+  scheduleRunLocked();
 }
 
 void MetadataDriver::forgetEpochs() {
@@ -106,7 +106,7 @@ void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waite
       waiters_.push_back({after, deadline, std::move(waiter)});
       if (core_.snapshot()->version == 0) core_.requestUpdate();
       if (core_.snapshot()->version > after) loop_.post([this] { serveWaiters(); });
-      kickLocked();
+      scheduleRunLocked();
       return;
     }
   }
@@ -115,10 +115,10 @@ void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waite
 
 // ---- Requests (loop thread) ----------------------------------------------------------------------------------------
 
-void MetadataDriver::kickLocked() {
-  if (kicked_ || closed_) return;
+void MetadataDriver::scheduleRunLocked() {
+  if (isRunScheduled_ || closed_) return;
   loop_.post([this] { run(); });  // run() blocks on the lock that we hold
-  kicked_ = true;
+  isRunScheduled_ = true;
 }
 
 void MetadataDriver::run() {
@@ -128,11 +128,11 @@ void MetadataDriver::run() {
   TimePoint wake;
   {
     MutexLock lock(mutex_);
-    kicked_ = false;
+    isRunScheduled_ = false;
     if (closed_) return;
     if (core_.shouldSend(now)) request = core_.request(now);
     wake = core_.nextAttempt();
-    for (const Waiting& one : waiters_) wake = std::min(wake, one.deadline);
+    for (const PendingWait& wait : waiters_) wake = std::min(wake, wait.deadline);
   }
   loop_.cancel(timer_);
   timer_ = 0;
@@ -200,7 +200,7 @@ void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
       failure = response ? errorAbout(response->errorCode, "requesting metadata") : response.error();
     }
     lastFailure_ = failure;
-    kickLocked();
+    scheduleRunLocked();
   }
   if (failure) {
     const bool listsNoBroker = response && response->errorCode == ErrorCode::None;
@@ -211,11 +211,11 @@ void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
     return;
   }
   updates_.succeed(subject, loop_.now());
-  announce();
+  applyUpdate();
 }
 
 /// Publishes the last response.
-void MetadataDriver::announce() {
+void MetadataDriver::applyUpdate() {
   const Snapshot cluster = snapshot();
   std::vector<Node> nodes;
   for (const auto& [id, node] : cluster->nodes) nodes.push_back(node);
@@ -229,12 +229,12 @@ void MetadataDriver::announce() {
 /// A topic that is being created is unknown for a moment. Any other error is logged at once, but not repeated.
 void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
   for (const auto& [name, topic] : cluster.topics) {
-    const bool mayPass = isRetriable(topic->error);
-    if (mayPass)
+    const bool isTransient = isRetriable(topic->error);
+    if (isTransient)
       topics_.fail(StallLog::Subject(name), topic->error, loop_.now());
     else if (topic->error == ErrorCode::None)
       topics_.succeed(StallLog::Subject(name), loop_.now());
-    if (mayPass || topic->error == ErrorCode::None)
+    if (isTransient || topic->error == ErrorCode::None)
       reported_.erase(name);
     else if (reported_.insert(name).second)
       log_.warn("topic '{}': {}", name, errorSentence(topic->error));
@@ -275,9 +275,9 @@ void MetadataDriver::serveWaiters() {
   {
     MutexLock lock(mutex_);
     snapshot = core_.snapshot();
-    std::erase_if(waiters_, [&](Waiting& one) {
-      if (snapshot->version <= one.after) return false;
-      ready.push_back(std::move(one.waiter));
+    std::erase_if(waiters_, [&](PendingWait& wait) {
+      if (snapshot->version <= wait.after) return false;
+      ready.push_back(std::move(wait.waiter));
       return true;
     });
   }
@@ -290,9 +290,9 @@ void MetadataDriver::expireWaiters(TimePoint now) {
   {
     MutexLock lock(mutex_);
     cause = lastFailure_;
-    std::erase_if(waiters_, [&](Waiting& one) {
-      if (one.deadline > now) return false;
-      late.push_back(std::move(one.waiter));
+    std::erase_if(waiters_, [&](PendingWait& wait) {
+      if (wait.deadline > now) return false;
+      late.push_back(std::move(wait.waiter));
       return true;
     });
   }
@@ -304,12 +304,12 @@ void MetadataDriver::expireWaiters(TimePoint now) {
 }
 
 void MetadataDriver::failWaiters(const Error& error) {
-  std::vector<Waiting> waiters;
+  std::vector<PendingWait> waiters;
   {
     MutexLock lock(mutex_);
     waiters.swap(waiters_);
   }
-  for (Waiting& one : waiters) one.waiter(fail(error));
+  for (PendingWait& wait : waiters) wait.waiter(fail(error));
 }
 
 void MetadataDriver::shutDown(const Error& reason) {

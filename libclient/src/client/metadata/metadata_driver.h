@@ -41,18 +41,18 @@ class MetadataDriver final : public Metadata {
   void shutDown(const Error& reason = ErrorCode::Closed);
 
  private:
-  struct Waiting {
+  struct PendingWait {
     std::uint64_t after;
     TimePoint deadline;
     Waiter waiter;
   };
 
-  void kickLocked() KLAMM_REQUIRES(mutex_);
+  void scheduleRunLocked() KLAMM_REQUIRES(mutex_);
   void run();
   void send(protocol::MetadataRequest request);
   void sendDescribeCluster();
   void onResponse(Result<protocol::MetadataResponse> response);
-  void announce();
+  void applyUpdate();
   void reportTopics(const ClusterSnapshot& cluster);
   void reportLeaders(const Snapshot& cluster);
   void publish();
@@ -68,10 +68,10 @@ class MetadataDriver final : public Metadata {
 
   mutable Mutex mutex_;
   MetadataCore core_ KLAMM_GUARDED_BY(mutex_);
-  std::vector<Waiting> waiters_ KLAMM_GUARDED_BY(mutex_);
+  std::vector<PendingWait> waiters_ KLAMM_GUARDED_BY(mutex_);
   std::map<std::uint64_t, std::shared_ptr<Listener>> listeners_ KLAMM_GUARDED_BY(mutex_);
   std::uint64_t lastListener_ KLAMM_GUARDED_BY(mutex_) = 0;
-  bool kicked_ KLAMM_GUARDED_BY(mutex_) = false;
+  bool isRunScheduled_ KLAMM_GUARDED_BY(mutex_) = false;
   Error closed_ KLAMM_GUARDED_BY(mutex_);
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> version_ = 0;

@@ -6,8 +6,8 @@
 
 namespace klamm::client {
 
-void BootstrapNames::unresolved(NodeId node, TimePoint now, const Error& reason) {
-  if (isSettled_ || failure_ || timeout_ <= Duration::zero()) return;
+void BootstrapResolution::unresolved(NodeId node, TimePoint now, const Error& reason) {
+  if (hasResolved_ || failure_ || timeout_ <= Duration::zero()) return;
   if (!since_) since_ = now;
   unresolved_.insert(node);
   if (unresolved_.size() < count_ || now - *since_ < timeout_) return;

@@ -13,12 +13,12 @@ namespace klamm::client {
 
 /// Gives up if no name resolves within bootstrap.resolve.timeout.ms of the first attempt. Once any name has resolved,
 /// it never gives up. Threading: one thread at a time.
-class BootstrapNames {
+class BootstrapResolution {
  public:
   /// A `timeout` of zero means no limit.
-  BootstrapNames(std::size_t count, Duration timeout) : count_(count), timeout_(timeout) {}
+  BootstrapResolution(std::size_t count, Duration timeout) : count_(count), timeout_(timeout) {}
 
-  void resolved() { isSettled_ = isSettled_ || !failure_; }
+  void resolved() { hasResolved_ = hasResolved_ || !failure_; }
   void unresolved(NodeId node, TimePoint now, const Error& reason);
   /// Returns BootstrapResolutionFailed after the timeout, and no error before it.
   [[nodiscard]] const Error& failure() const noexcept { return failure_; }
@@ -26,7 +26,7 @@ class BootstrapNames {
  private:
   std::size_t count_;
   Duration timeout_;
-  bool isSettled_ = false;
+  bool hasResolved_ = false;
   std::set<NodeId> unresolved_;
   std::optional<TimePoint> since_;
   Error failure_;

@@ -22,7 +22,7 @@ constexpr std::size_t kMaxWaiting = 10'000;
 constexpr std::size_t kMaxFrameBeforeReady = 1024 * 1024;
 
 /// A connection attempt that takes longer than this logs a warning, so that users get feedback within a second.
-constexpr Millis kSlow{900};
+constexpr Millis kSlowConnect{900};
 
 constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
 
@@ -75,17 +75,17 @@ std::string BrokerConnection::whyUnreachable(const Error& reason) const {
 // ---- From any thread -----------------------------------------------------------------------------------------------
 
 void BrokerConnection::submit(Submission submission) {
-  Endings endings;
+  FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
     const TimePoint now = owner_.loop().now();
     if (closed_) {
-      endings.push_back({std::move(submission.call), *closed_});
+      failedCalls.push_back({std::move(submission.call), *closed_});
     } else if (waiting_.empty() && canSendLocked(now)) {
-      sendLocked(std::move(submission), endings);
+      sendLocked(std::move(submission), failedCalls);
     } else if (waiting_.size() >= kMaxWaiting) {
-      endings.push_back({std::move(submission.call),
-                         Error(ErrorCode::NetworkException, "too many requests are waiting for one broker")});
+      failedCalls.push_back({std::move(submission.call),
+                             Error(ErrorCode::NetworkException, "too many requests are waiting for one broker")});
     } else {
       waiting_.push_back(std::move(submission));
       try {
@@ -97,17 +97,17 @@ void BrokerConnection::submit(Submission submission) {
       }
     }
   }
-  if (endings.empty()) return;
-  auto late = std::make_shared<Endings>(std::move(endings));
-  if (!owner_.loop().post([self = shared_from_this(), late] { self->finish(std::move(*late)); }) && !late->empty()) {
-    finish(std::move(*late));
+  if (failedCalls.empty()) return;
+  auto late = std::make_shared<FailedCalls>(std::move(failedCalls));
+  if (!owner_.loop().post([self = shared_from_this(), late] { self->failCalls(std::move(*late)); }) && !late->empty()) {
+    failCalls(std::move(*late));
   }
 }
 
 void BrokerConnection::connect() {
   MutexLock lock(mutex_);
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
-  wanted_ = true;
+  wantsConnection_ = true;
   wakeByLocked(std::max(owner_.loop().now(), state_.retryAt()));
 }
 
@@ -149,20 +149,20 @@ bool BrokerConnection::canSendLocked(TimePoint now) const {
 }
 
 /// Runs under the lock so that the in-flight order matches the wire order.
-void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
+void BrokerConnection::sendLocked(Submission submission, FailedCalls& failedCalls) {
   Call& call = *submission.call;
   const TimePoint now = owner_.loop().now();
   const TimePoint stalledAt = now + call.options().timeout;
   wakeByLocked(std::min(stalledAt, call.options().deadline));
   const auto version = versions_->choose(call.key(), call.minVersion(), call.maxVersion());
   if (!version) {
-    endings.push_back({std::move(submission.call), version.error()});
+    failedCalls.push_back({std::move(submission.call), version.error()});
     return;
   }
   const std::int32_t id = nextCorrelationId_;
   auto frame = encode(call, *version, id, owner_.settings().clientId);
   if (!frame) {
-    endings.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
+    failedCalls.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
     return;
   }
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
@@ -174,7 +174,7 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
                   .call = std::move(submission.call),
                   .anyNode = submission.anyNode,
                   .sentAt = now});
-  watchLocked();
+  startStallChecksLocked();
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
   if (writeLocked(*std::move(frame))) completeWrittenLocked();
 }
@@ -187,29 +187,29 @@ void BrokerConnection::completeWrittenLocked() {
 
 void BrokerConnection::onDrained(net::Connection& connection) {
   const TimePoint now = owner_.loop().now();
-  Endings endings;
+  FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
     if (socket_.get() != &connection || !inFlight_.awaitsWrite()) return;
     completeWrittenLocked();
-    flushLocked(now, endings);
+    flushLocked(now, failedCalls);
     if (!waiting_.empty()) wakeByLocked(nextWakeLocked());
   }
   if (ConnectionLog& stalls = owner_.connectionLog(); stalls.awaitsResponse())
     stalls.responded(address(), protocol::ApiKey::Produce, Millis(0), now);
-  finish(std::move(endings));
+  failCalls(std::move(failedCalls));
 }
 
-void BrokerConnection::flushLocked(TimePoint now, Endings& endings) {
+void BrokerConnection::flushLocked(TimePoint now, FailedCalls& failedCalls) {
   while (!waiting_.empty() && canSendLocked(now)) {
     Submission first = std::move(waiting_.front());
     waiting_.pop_front();
-    sendLocked(std::move(first), endings);
+    sendLocked(std::move(first), failedCalls);
   }
 }
 
-void BrokerConnection::finish(Endings endings) {
-  for (Ended& ended : endings) {
+void BrokerConnection::failCalls(FailedCalls failedCalls) {
+  for (FailedCall& ended : failedCalls) {
     if (ended.error)
       ended.call->fail(std::move(ended.error));
     else
@@ -244,7 +244,7 @@ void BrokerConnection::arm() {
 }
 
 void BrokerConnection::drive() {
-  Endings endings;
+  FailedCalls failedCalls;
   bool connectNow = false;
   bool late = false;
   bool logInNow = false;
@@ -253,23 +253,23 @@ void BrokerConnection::drive() {
     if (closed_) return;
     const TimePoint now = owner_.loop().now();
     armedFor_ = TimePoint::max();
-    expireWaitingLocked(now, endings);
-    for (auto& call : inFlight_.abandonExpired(now)) endings.push_back({std::move(call), noResponse()});
+    expireWaitingLocked(now, failedCalls);
+    for (auto& call : inFlight_.abandonExpired(now)) failedCalls.push_back({std::move(call), noResponse()});
     late = inFlight_.isStalled(now) || negotiationDeadline_ <= now;
     if (!late) {
-      flushLocked(now, endings);
-      connectNow = (wanted_ || !waiting_.empty()) && state_.mayConnect(now);
+      flushLocked(now, failedCalls);
+      connectNow = (wantsConnection_ || !waiting_.empty()) && state_.mayConnect(now);
       logInNow = mustLogInAgainLocked() && throttledUntil_ <= now;
     }
   }
-  if (late) lost(noResponse());
+  if (late) handleLoss(noResponse());
   if (logInNow) logIn();
-  if (connectNow && hasFreshCertificates()) startConnecting(endings);
+  if (connectNow && hasFreshCertificates()) startConnecting(failedCalls);
   {
     MutexLock lock(mutex_);
     if (!closeIdleLocked(owner_.loop().now())) wakeByLocked(nextWakeLocked());
   }
-  finish(std::move(endings));
+  failCalls(std::move(failedCalls));
 }
 
 /// On a ready connection, a call keeps its place in the line, unless another broker can serve it.
@@ -278,14 +278,14 @@ TimePoint BrokerConnection::expiryLocked(const Submission& waiting) const {
   return state_.isReady() && !waiting.anyNode ? deadline : std::min(deadline, waiting.waitsUntil);
 }
 
-void BrokerConnection::expireWaitingLocked(TimePoint now, Endings& endings) {
+void BrokerConnection::expireWaitingLocked(TimePoint now, FailedCalls& failedCalls) {
   for (auto at = waiting_.begin(); at != waiting_.end();) {
     if (expiryLocked(*at) > now) {
       ++at;
       continue;
     }
     const Error& cause = at->lastFailure ? at->lastFailure : lastFailure_;
-    endings.push_back(
+    failedCalls.push_back(
         {std::move(at->call), Error(ErrorCode::RequestTimedOut, cause ? causeOf(cause) : "connection timed out")});
     at = waiting_.erase(at);
   }
@@ -304,7 +304,7 @@ bool BrokerConnection::closeIdleLocked(TimePoint now) {
 
 TimePoint BrokerConnection::earliestWaitingLocked() const {
   TimePoint earliest = TimePoint::max();
-  for (const Submission& one : waiting_) earliest = std::min(earliest, expiryLocked(one));
+  for (const Submission& submission : waiting_) earliest = std::min(earliest, expiryLocked(submission));
   return earliest;
 }
 
@@ -321,7 +321,7 @@ TimePoint BrokerConnection::nextWakeLocked() const {
       const bool isBusy = inFlight_.size() != 0 || !waiting_.empty();
       when = std::min(when, isBusy ? now + idle : std::max(socket_->lastActive() + idle, now + Millis(1)));
     }
-  } else if (state_.state() == ConnectionState::State::Disconnected && (wanted_ || !waiting_.empty())) {
+  } else if (state_.state() == ConnectionState::State::Disconnected && (wantsConnection_ || !waiting_.empty())) {
     when = std::min(when, state_.retryAt());
   }
   return when;
@@ -329,16 +329,16 @@ TimePoint BrokerConnection::nextWakeLocked() const {
 
 // ---- Setting up ----------------------------------------------------------------------------------------------------
 
-void BrokerConnection::startConnecting(Endings& endings) {
+void BrokerConnection::startConnecting(FailedCalls& failedCalls) {
   const auto endpoint = owner_.endpointOf(node_, channel_);
   if (!endpoint) {
-    giveUpWaiting(Error(ErrorCode::NetworkException, fmt::format("node {} is not known", node_)), endings);
+    giveUpWaiting(Error(ErrorCode::NetworkException, fmt::format("node {} is not known", node_)), failedCalls);
     return;
   }
   const ClientSettings& settings = owner_.settings();
   MutexLock lock(mutex_);
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
-  wanted_ = false;
+  wantsConnection_ = false;
   discardsResponses_ = false;
   session_.reset();
   host_ = endpoint->host;
@@ -353,7 +353,7 @@ void BrokerConnection::startConnecting(Endings& endings) {
   options.firstAddress = attempts_++;
   setupTimeout_ = state_.connecting(owner_.random());
   socket_ = owner_.transport().connect(*endpoint, options, owner_.loop().now() + setupTimeout_, shared_from_this());
-  reportSlow(socket_.get(), owner_.loop().now() + kSlow);
+  scheduleSlowConnectWarning(socket_.get(), owner_.loop().now() + kSlowConnect);
 }
 
 void BrokerConnection::onOpen(net::Connection& connection) {
@@ -452,7 +452,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
 }
 
 void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socket) {
-  Endings endings;
+  FailedCalls failedCalls;
   bool isNew = false;
   {
     MutexLock lock(mutex_);
@@ -463,11 +463,11 @@ void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socke
     negotiationDeadline_ = TimePoint::max();
     socket_->setMaxFrame(owner_.settings().maxResponse);
     logInAgainAt_ = BootTime::max();  // even the shortest session carries the waiting calls
-    flushLocked(owner_.loop().now(), endings);
+    flushLocked(owner_.loop().now(), failedCalls);
     wakeByLocked(nextWakeLocked());
     logInAgainAt_ = session_.value_or(BootTime::max());
   }
-  finish(std::move(endings));
+  failCalls(std::move(failedCalls));
   if (isNew) owner_.connectionReady(channel_);
 }
 
@@ -517,7 +517,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
   logResponse(request, outcome, frame.size());
   if (request.anyNode ? outcome.refusal != ErrorCode::None : suggestsIsolation(outcome.refusal))
     owner_.requestRefused(node_);
-  Endings endings;
+  FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
     const TimePoint now = owner_.loop().now();
@@ -528,11 +528,11 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
     if (outcome.broken && socket_)
       socket_->close(outcome.broken);
     else
-      flushLocked(now, endings);
+      flushLocked(now, failedCalls);
     if ((!waiting_.empty() && throttledUntil_ > now) || mustLogInAgainLocked()) wakeByLocked(throttledUntil_);
   }
   request.call->complete();
-  finish(std::move(endings));
+  failCalls(std::move(failedCalls));
 }
 
 void BrokerConnection::onClosed(net::Connection& connection, const Error& reason) {
@@ -540,7 +540,7 @@ void BrokerConnection::onClosed(net::Connection& connection, const Error& reason
     MutexLock lock(mutex_);
     if (socket_.get() != &connection) return;
   }
-  lostUnlessRenewed(reason);
+  handleLossUnlessRenewed(reason);
 }
 
 void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const {
@@ -556,10 +556,10 @@ void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggi
     owner_.connectionLog().unreachable(address(), whyUnreachable(reason), owner_.loop().now());
 }
 
-void BrokerConnection::lost(Error reason, bool keepsWaiting) {
+void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
   reason = owner_.explainFailure(node_, std::move(reason));
-  Endings endings;
-  std::vector<Submission> elsewhere;
+  FailedCalls failedCalls;
+  std::vector<Submission> rerouted;
   bool wasReady = false;
   bool wasLoggingIn = false;
   bool mayNeedLogin = false;
@@ -573,7 +573,7 @@ void BrokerConnection::lost(Error reason, bool keepsWaiting) {
                    owner_.settings().sasl == nullptr && reason.code() == ErrorCode::NetworkException;
     if (mayNeedLogin) reason = withLoginAdvice(reason, owner_.settings());
     auto kept = keepsWaiting ? std::optional(std::exchange(waiting_, {})) : std::nullopt;
-    lostLocked(reason, owner_.loop().now(), endings, elsewhere);
+    handleLossLocked(reason, owner_.loop().now(), failedCalls, rerouted);
     if (kept) {
       waiting_.swap(*kept);
       wakeByLocked(nextWakeLocked());
@@ -582,13 +582,13 @@ void BrokerConnection::lost(Error reason, bool keepsWaiting) {
   }
   logLoss(reason, wasReady && !mayNeedLogin, wasLoggingIn);
   owner_.connectionLost(node_, reason);
-  finish(std::move(endings));
-  for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
+  failCalls(std::move(failedCalls));
+  for (Submission& submission : rerouted) owner_.submitElsewhere(std::move(submission));
 }
 
 /// Fails the in-flight calls in order, then the waiting ones. Reroutes unsent calls that any node can serve.
-void BrokerConnection::lostLocked(const Error& reason, TimePoint now, Endings& endings,
-                                  std::vector<Submission>& elsewhere) {
+void BrokerConnection::handleLossLocked(const Error& reason, TimePoint now, FailedCalls& failedCalls,
+                                        std::vector<Submission>& rerouted) {
   auto sent = inFlight_.takeAll();
   auto unsent = std::exchange(waiting_, {});
   socket_->close(reason);
@@ -602,42 +602,42 @@ void BrokerConnection::lostLocked(const Error& reason, TimePoint now, Endings& e
   const Error why = keepsReason ? reason : Error(ErrorCode::NetworkException, reason.message());
   for (auto& request : sent) {
     const bool late = request.stalledAt <= now;
-    endings.push_back({std::move(request.call), late ? noResponse() : why});
+    failedCalls.push_back({std::move(request.call), late ? noResponse() : why});
   }
-  endWaiting(std::move(unsent), why, endings, elsewhere);
+  rerouteOrFail(std::move(unsent), why, failedCalls, rerouted);
 }
 
-void BrokerConnection::endWaiting(std::deque<Submission> waiting, const Error& why, Endings& endings,
-                                  std::vector<Submission>& elsewhere) {
-  for (Submission& one : waiting) {
-    if (one.anyNode && !why.fatal()) {
-      one.lastFailure = why;
-      elsewhere.push_back(std::move(one));
+void BrokerConnection::rerouteOrFail(std::deque<Submission> waiting, const Error& why, FailedCalls& failedCalls,
+                                     std::vector<Submission>& rerouted) {
+  for (Submission& submission : waiting) {
+    if (submission.anyNode && !why.fatal()) {
+      submission.lastFailure = why;
+      rerouted.push_back(std::move(submission));
     } else {
-      endings.push_back({std::move(one.call), why});
+      failedCalls.push_back({std::move(submission.call), why});
     }
   }
 }
 
-void BrokerConnection::giveUpWaiting(const Error& why, Endings& endings) {
-  std::vector<Submission> elsewhere;
+void BrokerConnection::giveUpWaiting(const Error& why, FailedCalls& failedCalls) {
+  std::vector<Submission> rerouted;
   std::deque<Submission> unsent;
   {
     MutexLock lock(mutex_);
-    wanted_ = false;
+    wantsConnection_ = false;
     unsent = std::exchange(waiting_, {});
   }
-  endWaiting(std::move(unsent), why, endings, elsewhere);
-  for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
+  rerouteOrFail(std::move(unsent), why, failedCalls, rerouted);
+  for (Submission& submission : rerouted) owner_.submitElsewhere(std::move(submission));
 }
 
 void BrokerConnection::releaseAnyNodeCalls(const Error& why) {
-  Endings endings;
+  FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
-    for (auto& call : inFlight_.abandonAnyNodeCalls()) endings.push_back({std::move(call), why});
+    for (auto& call : inFlight_.abandonAnyNodeCalls()) failedCalls.push_back({std::move(call), why});
   }
-  finish(std::move(endings));
+  failCalls(std::move(failedCalls));
   rerouteAnyNodeCalls(why);
 }
 
@@ -645,11 +645,12 @@ void BrokerConnection::rerouteAnyNodeCalls(const Error& why) {
   std::deque<Submission> unsent;
   {
     MutexLock lock(mutex_);
-    for (Submission& one : std::exchange(waiting_, {})) (one.anyNode ? unsent : waiting_).push_back(std::move(one));
+    for (Submission& submission : std::exchange(waiting_, {}))
+      (submission.anyNode ? unsent : waiting_).push_back(std::move(submission));
   }
-  for (Submission& one : unsent) {
-    one.lastFailure = why;
-    owner_.submitElsewhere(std::move(one));
+  for (Submission& submission : unsent) {
+    submission.lastFailure = why;
+    owner_.submitElsewhere(std::move(submission));
   }
 }
 

@@ -120,42 +120,42 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
 
  private:
   /// Calls to complete once the lock is released.
-  struct Ended {
+  struct FailedCall {
     std::unique_ptr<Call> call;
     Error error;  ///< if unset, complete() with the decoded response
   };
-  using Endings = std::vector<Ended>;
+  using FailedCalls = std::vector<FailedCall>;
   static constexpr std::string_view kCannotLogIn = "cannot log in to ";
 
   [[nodiscard]] bool canSendLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
-  void sendLocked(Submission submission, Endings& endings) KLAMM_REQUIRES(mutex_);
+  void sendLocked(Submission submission, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] Status writeLocked(BufferChain frame) KLAMM_REQUIRES(mutex_) {
     owner_.counters().outgoingBytes += frame.size();
     return socket_->send(std::move(frame));
   }
   /// Completes a request that expects no response, if the kernel has all of it.
   void completeWrittenLocked() KLAMM_REQUIRES(mutex_);
-  void flushLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
+  void flushLocked(TimePoint now, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
   void wakeByLocked(TimePoint when) KLAMM_REQUIRES(mutex_);
   void arm();
   void drive();
-  void startConnecting(Endings& endings);
+  void startConnecting(FailedCalls& failedCalls);
   [[nodiscard]] TimePoint expiryLocked(const Submission& waiting) const KLAMM_REQUIRES(mutex_);
-  void expireWaitingLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
+  void expireWaitingLocked(TimePoint now, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] bool closeIdleLocked(TimePoint now) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] TimePoint earliestWaitingLocked() const KLAMM_REQUIRES(mutex_);
   [[nodiscard]] TimePoint nextWakeLocked() const KLAMM_REQUIRES(mutex_);
-  void lostLocked(const Error& reason, TimePoint now, Endings& endings, std::vector<Submission>& elsewhere)
+  void handleLossLocked(const Error& reason, TimePoint now, FailedCalls& failedCalls, std::vector<Submission>& rerouted)
       KLAMM_REQUIRES(mutex_);
   /// Reroutes the calls that any node can serve and fails the others.
-  static void endWaiting(std::deque<Submission> waiting, const Error& why, Endings& endings,
-                         std::vector<Submission>& elsewhere);
-  void giveUpWaiting(const Error& why, Endings& endings) KLAMM_EXCLUDES(mutex_);
+  static void rerouteOrFail(std::deque<Submission> waiting, const Error& why, FailedCalls& failedCalls,
+                            std::vector<Submission>& rerouted);
+  void giveUpWaiting(const Error& why, FailedCalls& failedCalls) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
   /// With `keepsWaiting`, the unsent calls wait for the next connection.
-  void lost(Error reason, bool keepsWaiting = false);
+  void handleLoss(Error reason, bool keepsWaiting = false);
   [[nodiscard]] bool hasFreshCertificates() KLAMM_EXCLUDES(mutex_);
-  void lostUnlessRenewed(const Error& reason) KLAMM_EXCLUDES(mutex_);
+  void handleLossUnlessRenewed(const Error& reason) KLAMM_EXCLUDES(mutex_);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
   void becomeReady(const std::shared_ptr<net::Connection>& socket) KLAMM_EXCLUDES(mutex_);
@@ -167,16 +167,16 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime);
   void logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const;
   void onResponse(InFlightRequests::Request request, const Buffer& frame);
-  void finish(Endings endings);
+  void failCalls(FailedCalls failedCalls);
   /// Reports the connection attempt from `when` on, because an unreachable address can take a long time to fail.
-  void reportSlow(const net::Connection* attempt, TimePoint when);
+  void scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint when);
   void logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id, const BufferChain& frame) const noexcept;
   void logResponse(const InFlightRequests::Request& request, const Call::Outcome& outcome, std::size_t bytes) noexcept
       KLAMM_EXCLUDES(mutex_);
-  /// Makes watch() report the oldest request periodically, until none is in flight.
-  void watchLocked() noexcept KLAMM_REQUIRES(mutex_);
-  void scheduleWatch();
-  void watch();
+  /// Makes checkForStall() report the oldest request periodically, until none is in flight.
+  void startStallChecksLocked() noexcept KLAMM_REQUIRES(mutex_);
+  void scheduleStallCheck();
+  void checkForStall();
   [[nodiscard]] std::string address() const;
   [[nodiscard]] std::string name() const;
   [[nodiscard]] std::string whyUnreachable(const Error& reason) const;
@@ -200,8 +200,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
   BootTime logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = BootTime::max();
   bool discardsResponses_ KLAMM_GUARDED_BY(mutex_) = false;  ///< some vendors' brokers respond despite acks=0
-  bool isWatched_ KLAMM_GUARDED_BY(mutex_) = false;
-  bool wanted_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
+  bool checksForStalls_ KLAMM_GUARDED_BY(mutex_) = false;
+  bool wantsConnection_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::optional<Error> closed_ KLAMM_GUARDED_BY(mutex_);
   TimePoint armedFor_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();  ///< drive() will run no later than this

@@ -47,7 +47,7 @@ void BrokerConnection::logResponse(const InFlightRequests::Request& request, con
   }
 }
 
-void BrokerConnection::reportSlow(const net::Connection* attempt, TimePoint when) {
+void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint when) {
   owner_.loop().schedule(when, [this, weak = weak_from_this(), attempt] {
     const auto self = weak.lock();
     if (!self || !owner_.log().enabled(LogLevel::Warn)) return;
@@ -63,31 +63,31 @@ void BrokerConnection::reportSlow(const net::Connection* attempt, TimePoint when
       return;
     }
     owner_.connectionLog().unreachable(address(), "no response", now, /*isStillTrying=*/true);
-    reportSlow(attempt, now + ConnectionLog::kCheckInterval);
+    scheduleSlowConnectWarning(attempt, now + ConnectionLog::kCheckInterval);
   });
 }
 
-void BrokerConnection::watchLocked() noexcept {
-  if (isWatched_ || !owner_.log().enabled(LogLevel::Warn)) return;
+void BrokerConnection::startStallChecksLocked() noexcept {
+  if (checksForStalls_ || !owner_.log().enabled(LogLevel::Warn)) return;
   try {
-    isWatched_ = owner_.loop().post([self = shared_from_this()] { self->scheduleWatch(); });
+    checksForStalls_ = owner_.loop().post([self = shared_from_this()] { self->scheduleStallCheck(); });
   } catch (const std::bad_alloc&) {  // the next request tries again
   }
 }
 
-void BrokerConnection::scheduleWatch() {
+void BrokerConnection::scheduleStallCheck() {
   owner_.loop().schedule(owner_.loop().now() + ConnectionLog::kCheckInterval, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->watch();
+    if (const auto self = weak.lock()) self->checkForStall();
   });
 }
 
-void BrokerConnection::watch() {
+void BrokerConnection::checkForStall() {
   protocol::ApiKey api = {};
   TimePoint dueAt;
   {
     const MutexLock lock(mutex_);
     const InFlightRequests::Request* oldest = inFlight_.oldest();
-    isWatched_ = oldest != nullptr;
+    checksForStalls_ = oldest != nullptr;
     if (oldest == nullptr) return;
     api = oldest->call->key();
     // A Fetch has fetch.max.wait.ms on top of the usual timeout. A throttle or a held request postpones the timeout.
@@ -95,7 +95,7 @@ void BrokerConnection::watch() {
     const Duration usual = api == protocol::ApiKey::Fetch ? owner_.settings().requestTimeout : timeout;
     dueAt = std::max(oldest->sentAt, oldest->stalledAt - std::min(timeout, usual));
   }
-  scheduleWatch();
+  scheduleStallCheck();
   const TimePoint now = owner_.loop().now();
   if (now - dueAt >= ConnectionLog::kCheckInterval) owner_.connectionLog().waiting(address(), api, dueAt, now);
 }

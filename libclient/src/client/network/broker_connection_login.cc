@@ -70,13 +70,13 @@ void BrokerConnection::authenticate(const std::weak_ptr<net::Connection>& socket
 }
 
 void BrokerConnection::sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call) {
-  Endings endings;
+  FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
     if (!socket || socket != socket_) return;
-    sendLocked({std::move(call)}, endings);
+    sendLocked({std::move(call)}, failedCalls);
   }
-  finish(std::move(endings));
+  failCalls(std::move(failedCalls));
 }
 
 void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime) {
@@ -101,7 +101,7 @@ void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket
   if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();
   // A new connection may succeed where a renewal fails, for example with a token for another principal.
   const ErrorCode code = isRenewal ? ErrorCode::NetworkException : lifetime.error().code();
-  lost(Error(code, fmt::format("{}{}: {}", kCannotLogIn, address(), causeOf(lifetime.error()))), isRenewal);
+  handleLoss(Error(code, fmt::format("{}{}: {}", kCannotLogIn, address(), causeOf(lifetime.error()))), isRenewal);
 }
 
 }  // namespace klamm::client

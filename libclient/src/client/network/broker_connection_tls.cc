@@ -28,7 +28,7 @@ bool BrokerConnection::hasFreshCertificates() {
 }
 
 /// The files may have changed since they were last read. If so, the calls wait for another attempt instead of failing.
-void BrokerConnection::lostUnlessRenewed(const Error& reason) {
+void BrokerConnection::handleLossUnlessRenewed(const Error& reason) {
   TlsReloader* const reloader = owner_.tlsReloader();
   std::shared_ptr<net::Connection> socket;
   if (reloader != nullptr) {
@@ -39,7 +39,7 @@ void BrokerConnection::lostUnlessRenewed(const Error& reason) {
     if (!state_.isReady() && (mayBeRefused || reason.code() == ErrorCode::TlsFailed)) socket = socket_;
   }
   if (reloader == nullptr || socket == nullptr) {
-    lost(reason);
+    handleLoss(reason);
     return;
   }
   reloader->awaitNewRead([self = shared_from_this(), reloader, socket, reason] {
@@ -48,10 +48,10 @@ void BrokerConnection::lostUnlessRenewed(const Error& reason) {
       if (self->socket_ != socket) return;
     }
     if (reloader->generation() == self->tlsGeneration_) {
-      self->lost(reason);
+      self->handleLoss(reason);
       return;
     }
-    self->lost(Error(ErrorCode::Cancelled, "connecting again with new certificates"), /*keepsWaiting=*/true);
+    self->handleLoss(Error(ErrorCode::Cancelled, "connecting again with new certificates"), /*keepsWaiting=*/true);
   });
 }
 

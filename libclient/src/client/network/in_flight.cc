@@ -65,19 +65,20 @@ std::unique_ptr<Call> InFlightRequests::takeOldest() noexcept {
 }
 
 bool InFlightRequests::isStalled(TimePoint now) const noexcept {
-  return std::any_of(requests_.begin(), requests_.end(), [now](const Request& one) { return one.stalledAt <= now; });
+  return std::any_of(requests_.begin(), requests_.end(),
+                     [now](const Request& request) { return request.stalledAt <= now; });
 }
 
 TimePoint InFlightRequests::nextExpiry() const noexcept {
   TimePoint next = TimePoint::max();
-  for (const Request& one : requests_) next = std::min({next, one.stalledAt, one.call->options().deadline});
+  for (const Request& request : requests_) next = std::min({next, request.stalledAt, request.call->options().deadline});
   return next;
 }
 
 std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint now) {
   std::vector<std::unique_ptr<Call>> expired;
-  for (Request& one : requests_) {
-    if (one.call->options().deadline <= now) expired.push_back(abandon(one));
+  for (Request& request : requests_) {
+    if (request.call->options().deadline <= now) expired.push_back(abandon(request));
   }
   return expired;
 }
@@ -85,18 +86,18 @@ std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint no
 std::vector<std::unique_ptr<Call>> InFlightRequests::abandonAnyNodeCalls() {
   std::vector<std::unique_ptr<Call>> calls;
   calls.reserve(requests_.size());
-  for (Request& one : requests_) {
-    if (one.anyNode) calls.push_back(abandon(one));
+  for (Request& request : requests_) {
+    if (request.anyNode) calls.push_back(abandon(request));
   }
   return calls;
 }
 
 void InFlightRequests::extendTimeouts(Duration time) noexcept {
-  for (Request& one : requests_) one.stalledAt += time;
+  for (Request& request : requests_) request.stalledAt += time;
 }
 
 void InFlightRequests::restartTimeouts(TimePoint now) noexcept {
-  for (Request& one : requests_) one.stalledAt = now + one.call->options().timeout;
+  for (Request& request : requests_) request.stalledAt = now + request.call->options().timeout;
 }
 
 }  // namespace klamm::client

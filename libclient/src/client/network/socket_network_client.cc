@@ -26,7 +26,7 @@ net::Endpoint endpointIn(const Node& node) { return {node.host, static_cast<std:
 constexpr std::chrono::minutes kFailureMemory{1};
 
 /// The order in which nodes get the calls that any node can serve.
-enum class Standing : std::uint8_t {
+enum class NodeReadiness : std::uint8_t {
   Ready,        ///< the fewest requests first
   Refusing,     ///< ready, but it throttles us or has refused a request; the oldest refusal first
   Connecting,   ///< the fewest requests first
@@ -51,7 +51,7 @@ void failOnLoop(net::Loop& loop, std::unique_ptr<Call> call, Error error) {
 /// A node that may get a kAnyNode call.
 struct SocketNetworkClient::Candidate {
   NodeId id;
-  Health health;
+  RecentFailures failures;
   std::array<std::shared_ptr<BrokerConnection>, kChannels> connections;
 
   /// May be null.
@@ -64,19 +64,21 @@ struct SocketNetworkClient::Candidate {
                                [](const auto& one) { return one && one->state() == ConnectionState::State::Ready; });
   }
   /// Returns the standing, and the place among the nodes that share it.
-  [[nodiscard]] std::pair<Standing, std::int64_t> rank(TimePoint now) const {
+  [[nodiscard]] std::pair<NodeReadiness, std::int64_t> rank(TimePoint now) const {
     const auto counts = [now](std::optional<TimePoint> time) { return time && now < *time + kFailureMemory; };
     const ConnectionStatus status = general() ? general()->status() : ConnectionStatus();
     const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
-    if (counts(health.timedOutAt))
-      return {Standing::Failing, std::max(*health.timedOutAt, status.retryAt).time_since_epoch().count()};
-    if (status.throttledUntil > now) return {Standing::Refusing, status.throttledUntil.time_since_epoch().count()};
-    if (status.ready && counts(health.refusedAt))
-      return {Standing::Refusing, health.refusedAt->time_since_epoch().count()};
-    if (status.ready) return {Standing::Ready, load};
-    if (status.retryAt > now || isUnreachable()) return {Standing::Failing, status.retryAt.time_since_epoch().count()};
-    if (general() && general()->state() != ConnectionState::State::Disconnected) return {Standing::Connecting, load};
-    return {Standing::Unconnected, isConnected() ? 0 : 1};
+    if (counts(failures.timedOutAt))
+      return {NodeReadiness::Failing, std::max(*failures.timedOutAt, status.retryAt).time_since_epoch().count()};
+    if (status.throttledUntil > now) return {NodeReadiness::Refusing, status.throttledUntil.time_since_epoch().count()};
+    if (status.ready && counts(failures.refusedAt))
+      return {NodeReadiness::Refusing, failures.refusedAt->time_since_epoch().count()};
+    if (status.ready) return {NodeReadiness::Ready, load};
+    if (status.retryAt > now || isUnreachable())
+      return {NodeReadiness::Failing, status.retryAt.time_since_epoch().count()};
+    if (general() && general()->state() != ConnectionState::State::Disconnected)
+      return {NodeReadiness::Connecting, load};
+    return {NodeReadiness::Unconnected, isConnected() ? 0 : 1};
   }
 };
 
@@ -89,7 +91,7 @@ SocketNetworkClient::SocketNetworkClient(const ClientSettings& settings, net::Tr
       logins_(settings.sasl ? std::make_unique<security::LoginManager>(settings.sasl, transport.loop(), random, log_)
                             : nullptr),
       tlsReloader_(TlsReloader::of(settings.tls, transport.loop(), log_)),
-      names_(settings.bootstrap.size(), settings.bootstrapResolveTimeout) {
+      bootstrapResolution_(settings.bootstrap.size(), settings.bootstrapResolveTimeout) {
   MutexLock lock(mutex_);
   addBootstrapLocked();
 }
@@ -116,7 +118,7 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
       if (broker.address.host != node.host || broker.address.port != node.port) {
         append(outdated, broker.connections);  // another broker may have taken over the old address
         broker.asCoordinator.reset();
-        broker.health = {};
+        broker.failures = {};
         broker.hasResponded = false;
         broker.unreached = {};
       }
@@ -283,9 +285,9 @@ void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
   }
   MutexLock lock(mutex_);
   if (reason.code() == ErrorCode::ResolveFailed)
-    names_.unresolved(node, loop().now(), reason);
+    bootstrapResolution_.unresolved(node, loop().now(), reason);
   else
-    names_.resolved();
+    bootstrapResolution_.resolved();
 }
 
 void SocketNetworkClient::onBrokerLost(NodeId node) {
@@ -303,7 +305,7 @@ void SocketNetworkClient::onTimeout(NodeId node) {
     MutexLock lock(mutex_);
     const auto at = brokers_.find(node);
     if (at == brokers_.end()) return;
-    at->second.health.timedOutAt = now;
+    at->second.failures.timedOutAt = now;
     if (brokers_.size() == 1) return;
   }
   if (const auto general = existing(node, Channel::General))
@@ -313,17 +315,17 @@ void SocketNetworkClient::onTimeout(NodeId node) {
 void SocketNetworkClient::requestRefused(NodeId node) {
   const TimePoint now = loop().now();
   MutexLock lock(mutex_);
-  if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.health.refusedAt = now;
+  if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.failures.refusedAt = now;
 }
 
 void SocketNetworkClient::versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) {
   MutexLock lock(mutex_);
   lastFailure_ = Error();
-  names_.resolved();
+  bootstrapResolution_.resolved();
   const auto at = brokers_.find(node);
   if (at == brokers_.end()) return;
   at->second.versions = std::move(versions);
-  at->second.health.timedOutAt.reset();
+  at->second.failures.timedOutAt.reset();
   at->second.hasResponded = true;
   at->second.unreached = {};
   responder_ = endpointIn(at->second.address).toString();
@@ -396,7 +398,7 @@ void SocketNetworkClient::submitElsewhere(Submission submission) {
   {
     MutexLock lock(mutex_);
     if (submission.lastFailure) lastFailure_ = submission.lastFailure;
-    if (!closed_) error = names_.failure();
+    if (!closed_) error = bootstrapResolution_.failure();
   }
   if (!error) {
     if (const auto connection = anyConnection()) {
@@ -436,13 +438,13 @@ std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() co
   MutexLock lock(mutex_);
   for (const auto& [id, broker] : brokers_) {
     if (!broker.isAddressSuspect && !broker.isOmitted && !isDirect(id))
-      found.push_back({id, broker.health, broker.connections});
+      found.push_back({id, broker.failures, broker.connections});
   }
   return found;
 }
 
-/// Picks the broker with the best Standing, breaking ties at random. If no known broker can be reached, the bootstrap
-/// addresses become candidates again (metadata.recovery.strategy=rebootstrap).
+/// Picks the broker with the best NodeReadiness, breaking ties at random. If no known broker can be reached, the
+/// bootstrap addresses become candidates again (metadata.recovery.strategy=rebootstrap).
 NodeId SocketNetworkClient::leastLoaded() {
   std::vector<Candidate> known = candidates();
   const bool allFail = !known.empty() && known.front().id >= 0 &&
@@ -457,19 +459,20 @@ NodeId SocketNetworkClient::leastLoaded() {
     }
     known = candidates();
   }
-  using Rank = std::tuple<Standing, std::int64_t, std::uint64_t, NodeId>;
+  using Rank = std::tuple<NodeReadiness, std::int64_t, std::uint64_t, NodeId>;
   const TimePoint now = loop().now();
   std::optional<Rank> best;
   std::optional<Rank> spare;
   for (const Candidate& candidate : known) {
-    const auto [standing, place] = candidate.rank(now);
-    const Rank rank{standing, place, random_.next(), candidate.id};
+    const auto [readiness, place] = candidate.rank(now);
+    const Rank rank{readiness, place, random_.next(), candidate.id};
     best = std::min(best.value_or(rank), rank);
-    if (standing >= Standing::Unconnected) spare = std::min(spare.value_or(rank), rank);
+    if (readiness >= NodeReadiness::Unconnected) spare = std::min(spare.value_or(rank), rank);
   }
   if (!best) return kAnyNode;
   // A node that refuses is at least alive. Leave it only once another has answered, since that one may be frozen.
-  if (std::get<Standing>(*best) == Standing::Refusing && spare) connect(std::get<NodeId>(*spare), Channel::General);
+  if (std::get<NodeReadiness>(*best) == NodeReadiness::Refusing && spare)
+    connect(std::get<NodeId>(*spare), Channel::General);
   return std::get<NodeId>(*best);
 }
 

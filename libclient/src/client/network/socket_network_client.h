@@ -72,7 +72,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
 
  private:
   /// A node's recent failures, on any of its connections.
-  struct Health {
+  struct RecentFailures {
     std::optional<TimePoint> timedOutAt = {};  ///< cleared when the node negotiates a new connection
     std::optional<TimePoint> refusedAt = {};
   };
@@ -81,7 +81,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
     std::optional<net::Endpoint> asCoordinator = {};  ///< set if FindCoordinator has given another address
     std::shared_ptr<const NodeVersions> versions = {};
     std::array<std::shared_ptr<BrokerConnection>, kChannels> connections = {};
-    Health health = {};
+    RecentFailures failures = {};
     bool isAddressSuspect = false;  ///< set by rebootstrap(): the address may now belong to another broker
     bool isOmitted = false;         ///< the last retain() did not list it
     bool mustBeListed = false;      ///< it was listed before, or has failed, so retain() may forget it
@@ -124,7 +124,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   std::string responder_ KLAMM_GUARDED_BY(mutex_);  ///< the last address that responded, until it fails
   std::string mapWarning_ KLAMM_GUARDED_BY(mutex_);
   std::string clusterId_ KLAMM_GUARDED_BY(mutex_);
-  BootstrapNames names_ KLAMM_GUARDED_BY(mutex_);
+  BootstrapResolution bootstrapResolution_ KLAMM_GUARDED_BY(mutex_);
   Error closed_ KLAMM_GUARDED_BY(mutex_);
 };
 

@@ -40,7 +40,7 @@ void TlsReloader::read() {
     hangs_ = true;
     warnOnce("reading them takes too long");
     for (auto& waiter : std::exchange(nextWaiters_, {})) waiters_.push_back(std::move(waiter));
-    release();
+    notifyWaiters();
   });
   const auto replacement = std::make_shared<std::shared_ptr<const net::TlsContext>>();
   const auto work = [context = context_, bytes = bytes_, replacement](const std::atomic<bool>&) -> Status {
@@ -58,11 +58,11 @@ void TlsReloader::read() {
     }
     isReading_ = hangs_ = false;
     freshUntil_ = loop_.now() + kInterval;
-    release();
+    notifyWaiters();
   });
 }
 
-void TlsReloader::release() {
+void TlsReloader::notifyWaiters() {
   const auto released = std::exchange(waiters_, std::exchange(nextWaiters_, {}));
   if (!waiters_.empty()) read();
   for (const auto& done : released) done();

@@ -44,7 +44,7 @@ class TlsReloader {
 
  private:
   void read();
-  void release();
+  void notifyWaiters();
   void warnOnce(const std::string& why);
 
   const std::shared_ptr<const net::TlsContext> context_;

@@ -16,7 +16,7 @@ class NetworkConsumer::Guard {
   /// Also keeps a cancellation of the thread pending, unless the call `isCancellable`.
   explicit Guard(NetworkConsumer& backend, bool isCancellable = false) : backend_(backend) {
     if (!isCancellable) noCancel_.emplace();
-    if (!backend.home_.isHere()) [[unlikely]] {
+    if (!backend.owningProcess_.isCurrent()) [[unlikely]] {
       error_ = forkedChildError();
       return;
     }

@@ -47,7 +47,7 @@ void addMemberMetrics(const client::MetricGroup& group, const ConsumerMetrics& m
 
 /// Takes no Guard, and uses none of the state that belongs to the application's thread.
 Error NetworkConsumer::metrics(Metrics& out) {
-  if (!home_.isHere()) return Guard::forkedChildError();
+  if (!owningProcess_.isCurrent()) return Guard::forkedChildError();
   ConsumerMetrics counted{.window = {}};
   std::vector<PartitionLag> lags;
   std::size_t assigned = 0;

@@ -46,7 +46,7 @@ NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<Cons
 
 void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
   const detail::CancellationGuard noCancel;
-  if (!backend->home_.isHere()) return;
+  if (!backend->owningProcess_.isCurrent()) return;
   backend->~NetworkConsumer();
   ::operator delete(backend);
 }
@@ -73,7 +73,7 @@ TimePoint NetworkConsumer::deadlineOf(Timeout timeout) const {
 }
 
 void NetworkConsumer::wakeup() noexcept {
-  if (!home_.isHere()) return;  // the descriptor is shared with the parent
+  if (!owningProcess_.isCurrent()) return;  // the descriptor is shared with the parent
   shared_->requestWakeup();
 }
 
@@ -242,7 +242,7 @@ Error NetworkConsumer::extendRevocation(RevocationToken& out) {
 // ---- closing --------------------------------------------------------------------------------------------------------
 
 Error NetworkConsumer::close(const CloseOptions& options) {
-  if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
+  if (!owningProcess_.isCurrent()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
   if (closing_.isClosed()) return checkTimeout(options.timeout);

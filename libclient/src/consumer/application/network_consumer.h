@@ -190,7 +190,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error lookUp(Query query, Timeout timeout, LookupCallback<Offset>& to);
 
   const ConsumerSettings settings_;
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   std::shared_ptr<ReadySignal> ready_;      ///< null until readyDescriptor()
   std::shared_ptr<ConsumerShared> shared_;  ///< a RevocationToken holds it weakly
   std::unique_ptr<DriverThread> thread_;

@@ -51,7 +51,7 @@ class NetworkShareConsumer::Guard {
   explicit Guard(NetworkShareConsumer& backend, bool isFastPath = false)
       : backend_(backend),
         rearms_(!isFastPath),
-        entered_(backend.home_.isHere() &&
+        entered_(backend.owningProcess_.isCurrent() &&
                  backend.user_.compare_exchange_strong(user_, std::this_thread::get_id(), std::memory_order_acquire)) {
     if (!isFastPath) noCancel_.emplace();
   }
@@ -68,7 +68,7 @@ class NetworkShareConsumer::Guard {
   [[nodiscard]] bool isOpen() const noexcept { return entered_ && !backend_.closeBy_ && !backend_.shared_.failed; }
   /// Returns why isOpen() is false.
   [[nodiscard]] Error error() const {
-    if (!backend_.home_.isHere()) return forkedShareConsumerError();
+    if (!backend_.owningProcess_.isCurrent()) return forkedShareConsumerError();
     if (user_ == std::this_thread::get_id())
       return {ErrorCode::IllegalState, "a callback or deserializer must not call its share consumer"};
     if (!entered_) return {ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads"};
@@ -95,7 +95,7 @@ NetworkShareConsumer::NetworkShareConsumer(ShareSettings settings, std::unique_p
 
 void NetworkShareConsumer::operator delete(NetworkShareConsumer* backend, std::destroying_delete_t) {
   const detail::CancellationGuard noCancel;
-  if (!backend->home_.isHere()) return;
+  if (!backend->owningProcess_.isCurrent()) return;
   backend->~NetworkShareConsumer();
   ::operator delete(backend);
 }
@@ -182,7 +182,7 @@ void NetworkShareConsumer::postRun() {
 }
 
 void NetworkShareConsumer::wakeup() noexcept {
-  if (home_.isHere()) shared_.requestWakeup();  // a child shares the descriptor with its parent
+  if (owningProcess_.isCurrent()) shared_.requestWakeup();  // a child shares the descriptor with its parent
 }
 
 Error NetworkShareConsumer::readyDescriptor(int& out) {
@@ -528,7 +528,7 @@ void NetworkShareConsumer::runClose(TimePoint until) {
 }
 
 Error NetworkShareConsumer::close(Millis timeout) {
-  if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
+  if (!owningProcess_.isCurrent()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
   if (Error error = beginClose(timeout)) return error;
@@ -550,7 +550,7 @@ Error NetworkShareConsumer::closeAsync(Millis timeout, DoneCallback callback) {
 
 /// Takes no Guard, and uses none of the state that belongs to the application's thread.
 Error NetworkShareConsumer::metrics(Metrics& out) {
-  if (!home_.isHere()) return forkedShareConsumerError();
+  if (!owningProcess_.isCurrent()) return forkedShareConsumerError();
   const ShareMetrics counted = [this] {
     const MutexLock lock(shared_.mutex);
     return shared_.metrics;

@@ -77,7 +77,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   void runClose(TimePoint until);
 
   const ShareSettings settings_;
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   std::shared_ptr<ReadySignal> ready_;  ///< null until readyDescriptor()
   std::unique_ptr<client::Client> client_;
   const Clock& clock_;

@@ -59,9 +59,9 @@ int passwordCallback(char* buffer, int size, int, void* data) {
 }
 
 /// Builds an SSL_CTX. Each error names the configuration key at fault.
-class Builder {
+class ContextBuilder {
  public:
-  Builder(SSL_CTX* context, const TlsSettings& settings, TlsRole role, ErrorCode code)
+  ContextBuilder(SSL_CTX* context, const TlsSettings& settings, TlsRole role, ErrorCode code)
       : context_(context), settings_(settings), role_(role), code_(code) {}
 
   [[nodiscard]] Status build() {
@@ -234,7 +234,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& se
   ERR_clear_error();
   ContextOwner context(SSL_CTX_new(role == TlsRole::Server ? TLS_server_method() : TLS_client_method()));
   if (!context) return fail(code, "OpenSSL cannot be used: " + opensslMessage());
-  KLAMM_TRY(Builder(context.get(), settings, role, code).build());
+  KLAMM_TRY(ContextBuilder(context.get(), settings, role, code).build());
   return std::shared_ptr<const TlsContext>(new TlsContext(context.release(), role, settings, std::move(source)));
 }
 

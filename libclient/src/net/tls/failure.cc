@@ -73,14 +73,14 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
   int shown = 0;
   for (int i = 0; i < sk_GENERAL_NAME_num(names) && shown < kMaxNames; ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
-    std::string one;
-    if (name->type == GEN_DNS) one = contentOf(name->d.dNSName);
-    if (name->type == GEN_IPADD) one = addressText(contentOf(name->d.iPAddress)).value_or("");
-    for (char& c : one) {
+    std::string host;
+    if (name->type == GEN_DNS) host = contentOf(name->d.dNSName);
+    if (name->type == GEN_IPADD) host = addressText(contentOf(name->d.iPAddress)).value_or("");
+    for (char& c : host) {
       if (static_cast<unsigned char>(c) < 0x20 || static_cast<unsigned char>(c) > 0x7e) c = '?';
     }
-    if (one.empty()) continue;
-    text += fmt::format("{}{}", text.empty() ? "" : ", ", shortened(one));
+    if (host.empty()) continue;
+    text += fmt::format("{}{}", text.empty() ? "" : ", ", shortened(host));
     ++shown;
   }
   GENERAL_NAMES_free(names);
@@ -90,8 +90,8 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
 [[nodiscard]] std::string_view peerKind(TlsRole role) noexcept { return role == TlsRole::Client ? "broker" : "client"; }
 
 /// Explains why the peer's certificate was rejected.
-[[nodiscard]] std::string refusedCertificate(const FailureFacts& facts, X509* certificate, long result) {
-  const auto kind = peerKind(facts.context->role());
+[[nodiscard]] std::string refusedCertificate(const FailedSession& session, X509* certificate, long result) {
+  const auto kind = peerKind(session.context->role());
   const std::string subject = certificate == nullptr ? fmt::format("the certificate of the {}", kind)
                                                      : fmt::format("the certificate of the {} ({})", kind,
                                                                    shownSubject(X509_get_subject_name(certificate)));
@@ -124,9 +124,9 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
 }
 
 /// Explains the alert with which the peer rejected the session.
-[[nodiscard]] std::string alerted(const FailureFacts& facts, int alert) {
-  const bool client = facts.context->role() == TlsRole::Client;
-  const auto kind = peerKind(facts.context->role());
+[[nodiscard]] std::string alerted(const FailedSession& session, int alert) {
+  const bool client = session.context->role() == TlsRole::Client;
+  const auto kind = peerKind(session.context->role());
   const std::string name = fmt::format("alert '{}'", SSL_alert_desc_string_long(alert));
   const auto demands = [&] { return fmt::format("the broker requires a client certificate ({}): set {}", name, kOwn); };
   switch (alert) {
@@ -139,7 +139,7 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
     case SSL_AD_CERTIFICATE_REVOKED:
     case SSL_AD_UNSUPPORTED_CERTIFICATE:
     case SSL_AD_ACCESS_DENIED:
-      if (client && !facts.context->hasCertificate()) return demands();
+      if (client && !session.context->hasCertificate()) return demands();
       if (client)
         return fmt::format(
             "the broker rejected the certificate in our key store ({}): its trust store must contain the issuer of "
@@ -151,10 +151,11 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
           name);
     case SSL_AD_PROTOCOL_VERSION:
       return fmt::format("the {} does not support {} ({}): see ssl.enabled.protocols on both sides", kind,
-                         facts.context->versions(), name);
+                         session.context->versions(), name);
     case SSL_AD_HANDSHAKE_FAILURE:
     case SSL_AD_INSUFFICIENT_SECURITY:
-      if (client && !facts.context->hasCertificate() && SSL_get0_peer_CA_list(facts.ssl) != nullptr) return demands();
+      if (client && !session.context->hasCertificate() && SSL_get0_peer_CA_list(session.ssl) != nullptr)
+        return demands();
       return fmt::format(
           "the {} found no version, cipher suite or certificate in common ({}): see ssl.enabled.protocols, "
           "ssl.cipher.suites and the key stores of both sides",
@@ -166,8 +167,8 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
   }
 }
 
-[[nodiscard]] std::string localReason(const FailureFacts& facts, int reason, unsigned long error) {
-  const auto kind = peerKind(facts.context->role());
+[[nodiscard]] std::string localReason(const FailedSession& session, int reason, unsigned long error) {
+  const auto kind = peerKind(session.context->role());
   switch (reason) {
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return "the client sent no certificate, but ssl.client.auth is required";
@@ -179,7 +180,7 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
     case SSL_R_UNKNOWN_PROTOCOL:
     case SSL_R_INAPPROPRIATE_FALLBACK:
       return fmt::format("the {} does not support {}: see ssl.enabled.protocols on both sides", kind,
-                         facts.context->versions());
+                         session.context->versions());
     case SSL_R_NO_SHARED_CIPHER:
     case SSL_R_NO_CIPHERS_AVAILABLE:
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
@@ -205,21 +206,21 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
 
 void verifyPeers(SSL_CTX* context, int mode) { SSL_CTX_set_verify(context, mode, &onVerified); }
 
-FailureText describeFailure(const FailureFacts& facts) {
+FailureText describeFailure(const FailedSession& session) {
   const unsigned long error = takeError();
   const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
   const auto withPrefix = [&](const std::string& what, bool isRetriableFailure = false) {
-    return FailureText{fmt::format("{}: {}", facts.peer, what), isRetriableFailure};
+    return FailureText{fmt::format("{}: {}", session.peer, what), isRetriableFailure};
   };
-  auto* const refused = static_cast<X509*>(SSL_get_ex_data(facts.ssl, refusedIndex()));
+  auto* const refused = static_cast<X509*>(SSL_get_ex_data(session.ssl, refusedIndex()));
   if (refused != nullptr || reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
-    return withPrefix(refusedCertificate(facts, refused, SSL_get_verify_result(facts.ssl)));
+    return withPrefix(refusedCertificate(session, refused, SSL_get_verify_result(session.ssl)));
   }
   if (reason > SSL_AD_REASON_OFFSET && reason < SSL_AD_REASON_OFFSET + 256) {
     const int alert = reason - SSL_AD_REASON_OFFSET;
-    return withPrefix(alerted(facts, alert), alert == SSL_AD_INTERNAL_ERROR || alert == SSL_AD_USER_CANCELLED);
+    return withPrefix(alerted(session, alert), alert == SSL_AD_INTERNAL_ERROR || alert == SSL_AD_USER_CANCELLED);
   }
-  return withPrefix(localReason(facts, reason, error));
+  return withPrefix(localReason(session, reason, error));
 }
 
 std::string notTls(const std::string& peer, TlsRole role) {

@@ -9,7 +9,7 @@
 namespace klamm::net {
 
 /// The input to describeFailure(). Use it right after the failed call, while OpenSSL's error queue is intact.
-struct FailureFacts {
+struct FailedSession {
   SSL* ssl = nullptr;
   const TlsContext* context = nullptr;
   const std::string& peer;
@@ -25,7 +25,7 @@ struct FailureText {
 /// for describeFailure(). Passes `mode` to SSL_CTX_set_verify().
 void verifyPeers(SSL_CTX* context, int mode);
 /// "localhost:9093: the certificate of the broker (CN=broker) expired on Jan  1 00:00:00 2025 GMT: it must be renewed".
-[[nodiscard]] FailureText describeFailure(const FailureFacts& facts);
+[[nodiscard]] FailureText describeFailure(const FailedSession& session);
 /// Returns the message for a stream that does not start with a TLS record.
 [[nodiscard]] std::string notTls(const std::string& peer, TlsRole role);
 /// Returns the message for a stream that ended during or right after the handshake.

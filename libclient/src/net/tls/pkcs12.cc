@@ -186,14 +186,16 @@ class Pkcs12Reader {
   /// The file keeps no chains, so this follows the issuers from the key's certificate.
   void takeChain() {
     const auto take = [this](auto matches) {
-      const auto found = std::find_if(certificates_.begin(), certificates_.end(),
-                                      [&](const Certificate& one) { return one.x509 && matches(one.x509.get()); });
+      const auto found = std::find_if(certificates_.begin(), certificates_.end(), [&](const Certificate& certificate) {
+        return certificate.x509 && matches(certificate.x509.get());
+      });
       if (found == certificates_.end()) return CertificateOwner();
       contents_.certificateChain += found->pem();
       return std::move(found->x509);
     };
     // A trusted entry may be an older certificate for the same key.
-    std::stable_partition(certificates_.begin(), certificates_.end(), [](const auto& one) { return one.hasKey; });
+    std::stable_partition(certificates_.begin(), certificates_.end(),
+                          [](const auto& certificate) { return certificate.hasKey; });
     CertificateOwner last = take([this](X509* x509) { return X509_check_private_key(x509, key_.get()) == 1; });
     while (last && X509_self_signed(last.get(), 0) != 1)
       last = take([&](X509* issuer) { return X509_check_issued(issuer, last.get()) == X509_V_OK; });

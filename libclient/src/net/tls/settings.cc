@@ -58,9 +58,10 @@ constexpr std::size_t kMaxStoreMiB = 16;
 }
 
 /// Reads the ssl.* settings of a client or a server. Reports every failure with the given ErrorCode.
-class Reader {
+class TlsSettingsReader {
  public:
-  Reader(const TlsLookUp& lookUp, TlsRole role, ErrorCode code) : lookUp_(lookUp), role_(role), code_(code) {}
+  TlsSettingsReader(const TlsLookUp& lookUp, TlsRole role, ErrorCode code)
+      : lookUp_(lookUp), role_(role), code_(code) {}
 
   [[nodiscard]] Result<TlsSettings> read() {
     TlsSettings settings;
@@ -242,7 +243,7 @@ Status refusePemAsPath(std::string_view key, std::string_view path, ErrorCode co
 }
 
 Result<TlsSettings> tlsSettings(const TlsLookUp& lookUp, TlsRole role, ErrorCode code) {
-  return Reader(lookUp, role, code).read();
+  return TlsSettingsReader(lookUp, role, code).read();
 }
 
 }  // namespace klamm::net

@@ -14,13 +14,13 @@
 namespace klamm::producer {
 
 void FutureLink::awaitBatch(BatchQueue& queue, std::uint64_t order) {
-  if (!home_.isHere()) return;
+  if (!owningProcess_.isCurrent()) return;
   const MutexLock lock(mutex_);
   if (wakeSender_ && queue.addWaiter(order)) wakeSender_();
 }
 
 void FutureLink::logUnread(std::string_view topic, const Error& error, TimePoint now) noexcept {
-  if (!home_.isHere() || error.code() == kDroppedRecord) return;  // an abort is meant to drop records
+  if (!owningProcess_.isCurrent() || error.code() == kDroppedRecord) return;  // an abort is meant to drop records
   const MutexLock lock(mutex_);
   if (now < quietUntil_) {
     ++omitted_;

@@ -36,7 +36,7 @@ class FutureLink {
  private:
   void logOmitted() KLAMM_REQUIRES(mutex_);
 
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   Mutex mutex_;
   Log log_ KLAMM_GUARDED_BY(mutex_);
   std::function<void()> wakeSender_ KLAMM_GUARDED_BY(mutex_);

@@ -30,7 +30,7 @@ void addSendMetrics(const client::MetricGroup& group, const SendMetrics& metrics
 }  // namespace
 
 Metrics NetworkProducer::metrics() const {
-  if (!home_.isHere()) throwError(checkUsable("metrics()"));
+  if (!owningProcess_.isCurrent()) throwError(checkUsable("metrics()"));
   const std::string& id = client_->settings().clientId;
   SendReport report = sender_.metrics();
   report.total.errors += unbatchedErrors_;

@@ -101,7 +101,7 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
 
 void NetworkProducer::operator delete(NetworkProducer* backend, std::destroying_delete_t) {
   const detail::CancellationGuard noCancel;
-  if (!backend->home_.isHere()) return;  // a forked child must leave the parent's resources alone
+  if (!backend->owningProcess_.isCurrent()) return;  // a forked child must leave the parent's resources alone
   const auto end = [backend] {
     backend->~NetworkProducer();
     ::operator delete(backend);
@@ -143,7 +143,7 @@ Error NetworkProducer::sendForFuture(const detail::BytesRecord& record, SendCall
 
 RecordAccumulator::AppendResult NetworkProducer::appendToOpen(const detail::BytesRecord& record,
                                                               SendCallback& callback) {
-  if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !home_.isHere()) return {};
+  if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !owningProcess_.isCurrent()) return {};
   if (record.timestamp && *record.timestamp < 0) return {};
   Topic* topic = accumulator_.topics().find(record.topic);
   const PartitionTable* table = topic != nullptr ? topic->currentTable.load(std::memory_order_acquire) : nullptr;
@@ -239,7 +239,7 @@ void NetworkProducer::reportFailure(const detail::BytesRecord& record, SendCallb
 }
 
 Error NetworkProducer::checkUsable(std::string_view call) const {
-  if (!home_.isHere()) return forkedChildError(call);
+  if (!owningProcess_.isCurrent()) return forkedChildError(call);
   if (closing_.load(std::memory_order_acquire))
     return {ErrorCode::Closed, fmt::format("cannot call {} after close()", call)};
   return failure();
@@ -422,7 +422,7 @@ void NetworkProducer::wakeSender(const RecordAccumulator::AppendResult& appended
 }
 
 Error NetworkProducer::flush(Millis timeout) {
-  if (!home_.isHere()) return forkedChildError("flush()");
+  if (!owningProcess_.isCurrent()) return forkedChildError("flush()");
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
   if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
@@ -491,7 +491,7 @@ Duration NetworkProducer::lastRequestTimeout() const {
 
 Error NetworkProducer::close(Millis timeout) {
   const detail::CancellationGuard noCancel;
-  if (!home_.isHere()) return {};  // an exiting child must not send its parent's records
+  if (!owningProcess_.isCurrent()) return {};  // an exiting child must not send its parent's records
   if (Error error = beginClose(timeout)) return error;
   if (client_->loop().runsHere()) return std::exchange(isClosedByCallback_, true) ? Error() : closeAsync(Millis(0), {});
   {

@@ -160,7 +160,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Duration lastRequestTimeout() const;
   void closeAfterRecords(TimePoint deadline);
 
-  const HomeProcess home_;
+  const OwningProcess owningProcess_;
   const ProducerSettings settings_;
   const Clock& clock_;
   const std::shared_ptr<Partitioner> partitioner_;

@@ -319,7 +319,7 @@ Error NetworkProducer::flushAsync(Millis timeout, DoneCallback callback) {
 
 Error NetworkProducer::closeAsync(Millis timeout, DoneCallback callback) {
   const detail::CancellationGuard noCancel;
-  if (!home_.isHere()) return checkUsable("closeAsync()");
+  if (!owningProcess_.isCurrent()) return checkUsable("closeAsync()");
   const DoneCallback closed = [callback = std::move(callback)](const Error&) {
     if (callback) callback({});  // however the producer ends, it is closed
   };

@@ -242,7 +242,7 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
-  if (!retriable && client::storedAfter(code) == client::Stored::NotThisTime)
+  if (!retriable && client::storedAfter(code) == client::BatchInLog::NotThisTime)
     idempotence_.passOnSequence(stateOf(queue).sequences, *batch);
   // In a transaction that has failed, this code only means that an earlier batch has left a gap.
   const Error dropped =

@@ -74,8 +74,8 @@ void IdempotentState::onDrain(PartitionSequences& partition, Batch& batch) {
 }
 
 void IdempotentState::onReturn(Batch& batch, ErrorCode response) noexcept {
-  const client::Stored stored = client::storedAfter(response);
-  if (stored != client::Stored::NotThisTime) batch.maybeWritten = stored == client::Stored::Maybe;
+  const client::BatchInLog stored = client::storedAfter(response);
+  if (stored != client::BatchInLog::NotThisTime) batch.maybeWritten = stored == client::BatchInLog::Maybe;
 }
 
 void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t baseOffset) {

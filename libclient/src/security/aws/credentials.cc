@@ -77,11 +77,11 @@ struct Role {
 };
 
 /// One search for credentials.
-class Finder {
+class CredentialFinder {
  public:
-  Finder(const AwsValues& options, const AwsValues& environment, const TokenSeams& seams,
-         const std::atomic<bool>& cancelled)
-      : options_(options), environment_(environment), seams_(seams), cancelled_(cancelled) {}
+  CredentialFinder(const AwsValues& options, const AwsValues& environment, const TokenDependencies& dependencies,
+                   const std::atomic<bool>& cancelled)
+      : options_(options), environment_(environment), dependencies_(dependencies), cancelled_(cancelled) {}
 
   Result<AwsLogin> find() {
     const std::string name = orElse(option("awsProfileName"), variable("AWS_PROFILE"));
@@ -203,8 +203,8 @@ class Finder {
                         .headers = {"Content-Type: application/x-www-form-urlencoded"},
                         .body = std::move(form)};
     if (caller != nullptr)
-      signStsRequest(request, *caller, isGlobal ? "us-east-1" : region, seams_.clock->wallMillis());
-    KLAMM_TRY_ASSIGN(const HttpResponse response, seams_.http(request, cancelled_));
+      signStsRequest(request, *caller, isGlobal ? "us-east-1" : region, dependencies_.clock->wallMillis());
+    KLAMM_TRY_ASSIGN(const HttpResponse response, dependencies_.http(request, cancelled_));
     const auto field = [&](std::string_view name) { return elementOf(response.body, name); };
     if (response.succeeded()) {
       return complete({.accessKeyId = field("AccessKeyId"),
@@ -228,7 +228,7 @@ class Finder {
   }
 
   Result<std::string> fetch(const HttpRequest& request) const {
-    KLAMM_TRY_ASSIGN(HttpResponse response, seams_.http(request, cancelled_));
+    KLAMM_TRY_ASSIGN(HttpResponse response, dependencies_.http(request, cancelled_));
     if (response.succeeded()) return std::move(response.body);
     return fail(errorCodeOf(response), fmt::format("the AWS credentials endpoint {} responded with status {}",
                                                    printableUrl(request.url), response.status));
@@ -269,7 +269,7 @@ class Finder {
     HttpRequest login = localRequest(base + "/latest/api/token");
     login.method = "PUT";
     login.headers = {"X-aws-ec2-metadata-token-ttl-seconds: 60"};
-    const auto session = seams_.http(login, cancelled_);
+    const auto session = dependencies_.http(login, cancelled_);
     // A hop limit of 1 keeps this response from reaching a container, but not those of version 1.
     const bool isSilent = !session && session.error().context().find(kNoResponse) != std::string::npos;
     if (!session && !isSilent) return fail(kRefused, fmt::format("{}; {}", kNone, session.error().context()));
@@ -286,7 +286,7 @@ class Finder {
 
   const AwsValues& options_;
   const AwsValues& environment_;
-  const TokenSeams& seams_;
+  const TokenDependencies& dependencies_;
   const std::atomic<bool>& cancelled_;
   std::string region_;
 };
@@ -310,9 +310,9 @@ AwsValues awsEnvironment() {
   return values;
 }
 
-Result<AwsLogin> findAwsLogin(const AwsValues& options, const AwsValues& environment, const TokenSeams& seams,
-                              const std::atomic<bool>& cancelled) {
-  return Finder(options, environment, seams, cancelled).find();
+Result<AwsLogin> findAwsLogin(const AwsValues& options, const AwsValues& environment,
+                              const TokenDependencies& dependencies, const std::atomic<bool>& cancelled) {
+  return CredentialFinder(options, environment, dependencies, cancelled).find();
 }
 
 }  // namespace klamm::security

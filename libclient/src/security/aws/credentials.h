@@ -26,6 +26,6 @@ struct AwsLogin {
 /// default profile, the container's endpoint or the instance's. With awsRoleArn, then assumes that role. If a source
 /// fails, it never tries the next one, which would be another identity. Errors are as for CredentialSource::obtain().
 [[nodiscard]] Result<AwsLogin> findAwsLogin(const AwsValues& options, const AwsValues& environment,
-                                            const TokenSeams& seams, const std::atomic<bool>& cancelled);
+                                            const TokenDependencies& dependencies, const std::atomic<bool>& cancelled);
 
 }  // namespace klamm::security

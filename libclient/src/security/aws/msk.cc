@@ -53,34 +53,36 @@ class MskCredential final : public Credential {
 
 class MskTokens final : public CredentialSource {
  public:
-  MskTokens(JaasConfig jaas, AwsValues environment, TokenSeams seams)
-      : jaas_(std::move(jaas)), environment_(std::move(environment)), seams_(std::move(seams)) {}
+  MskTokens(JaasConfig jaas, AwsValues environment, TokenDependencies dependencies)
+      : jaas_(std::move(jaas)), environment_(std::move(environment)), dependencies_(std::move(dependencies)) {}
   Blocking obtainBlocks() const noexcept override { return Blocking::Awaited; }
 
   Result<std::shared_ptr<const Credential>> obtain(const std::atomic<bool>& cancelled) const override {
     // Other programs rewrite the profiles, so keys without an expiry are read again too.
     constexpr std::int64_t kAssumedLifetimeMillis = 900'000;
-    KLAMM_TRY_ASSIGN(AwsLogin login, findAwsLogin(jaas_.options, environment_, seams_, cancelled));
-    if (!login.credentials.expiresAt) login.credentials.expiresAt = seams_.clock->wallMillis() + kAssumedLifetimeMillis;
-    return std::make_shared<MskCredential>(std::move(login), jaas_.option("awsRegion").value_or(""), *seams_.clock);
+    KLAMM_TRY_ASSIGN(AwsLogin login, findAwsLogin(jaas_.options, environment_, dependencies_, cancelled));
+    if (!login.credentials.expiresAt)
+      login.credentials.expiresAt = dependencies_.clock->wallMillis() + kAssumedLifetimeMillis;
+    return std::make_shared<MskCredential>(std::move(login), jaas_.option("awsRegion").value_or(""),
+                                           *dependencies_.clock);
   }
 
  private:
   const JaasConfig jaas_;
   const AwsValues environment_;
-  const TokenSeams seams_;
+  const TokenDependencies dependencies_;
 };
 
 }  // namespace
 
 std::shared_ptr<const CredentialSource> mskTokens(const JaasConfig& jaas, AwsValues environment, const Log& log,
-                                                  TokenSeams seams) {
+                                                  TokenDependencies dependencies) {
   for (const auto& [name, value] : jaas.options) {
     const bool acts = std::find(std::begin(kAwsOptions), std::end(kAwsOptions), name) != std::end(kAwsOptions);
     const bool isAlwaysSo = name == "awsAddDefaultProviders" && lowerCase(value) == "false";
     if (!acts && !isAlwaysSo) log.warn("the option {} in sasl.jaas.config has no effect", name);
   }
-  return std::make_shared<MskTokens>(jaas, std::move(environment), std::move(seams));
+  return std::make_shared<MskTokens>(jaas, std::move(environment), std::move(dependencies));
 }
 
 }  // namespace klamm::security

@@ -13,6 +13,6 @@ namespace klamm::security {
 
 /// Returns a source of AWS credentials. Each login signs a fresh token for its broker's region.
 [[nodiscard]] std::shared_ptr<const CredentialSource> mskTokens(const JaasConfig& jaas, AwsValues environment,
-                                                                const Log& log, TokenSeams seams);
+                                                                const Log& log, TokenDependencies dependencies);
 
 }  // namespace klamm::security

@@ -30,10 +30,10 @@ bool LoginManager::hasValidCredential() const {
   return credential_ && (!credential_->expiresAt() || *credential_->expiresAt() > loop_.clock().wallMillis());
 }
 
-void LoginManager::begin(const void* connection, const std::string& host, Begun begun) {
+void LoginManager::begin(const void* connection, const std::string& host, ClientCallback callback) {
   if (isClosed_) return;
   const Key key(connection, host);
-  waiters_[key].begun = std::move(begun);
+  waiters_[key].callback = std::move(callback);
   if (hasValidCredential()) {
     serveWaiters();
     return;
@@ -121,7 +121,7 @@ void LoginManager::serveWaiters() {
 }
 
 void LoginManager::finish(const Key& key, Result<std::unique_ptr<SaslClient>> client) {
-  if (const auto waiter = waiters_.extract(key)) waiter.mapped().begun(std::move(client));
+  if (const auto waiter = waiters_.extract(key)) waiter.mapped().callback(std::move(client));
 }
 
 void LoginManager::shutDown() noexcept {

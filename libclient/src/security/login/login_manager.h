@@ -24,7 +24,7 @@ namespace klamm::security {
 /// Threading: the loop.
 class LoginManager {
  public:
-  using Begun = std::function<void(Result<std::unique_ptr<SaslClient>>)>;
+  using ClientCallback = std::function<void(Result<std::unique_ptr<SaslClient>>)>;
 
   LoginManager(std::shared_ptr<const SaslSettings> settings, net::Loop& loop, Random& random, Log log);
   ~LoginManager() { shutDown(); }
@@ -33,9 +33,9 @@ class LoginManager {
 
   [[nodiscard]] const std::string& mechanism() const noexcept { return settings_->mechanism; }
 
-  /// Starts a login to `host`. Calls `begun` once there is a credential or an error, possibly before returning. If the
-  /// same connection is still waiting, its earlier callback is dropped, so a hanging provider causes no backlog.
-  void begin(const void* connection, const std::string& host, Begun begun);
+  /// Starts a login to `host`. Calls `callback` once there is a credential or an error, possibly before returning. If
+  /// the same connection is still waiting, its earlier callback is dropped, so a hanging provider causes no backlog.
+  void begin(const void* connection, const std::string& host, ClientCallback callback);
   /// Call when a broker has refused a login. The provider may have a better credential by now, so this asks it early.
   void onRefused();
   /// Drops the waiting callbacks and stops refreshing.
@@ -44,7 +44,7 @@ class LoginManager {
  private:
   using Key = std::pair<const void*, std::string>;
   struct Waiter {
-    Begun begun = {};
+    ClientCallback callback = {};
     bool hasCredential = false;  ///< Credential::begin() is running for it
   };
 

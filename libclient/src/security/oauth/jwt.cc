@@ -63,7 +63,9 @@ std::string textOf(const Json& object, std::string_view name) {
 }
 
 bool isOrContains(const Json& value, std::string_view wanted) {
-  const auto matches = [&](const Json& one) { return one.is_string() && one.get_ref<const std::string&>() == wanted; };
+  const auto matches = [&](const Json& element) {
+    return element.is_string() && element.get_ref<const std::string&>() == wanted;
+  };
   return value.is_array() ? std::any_of(value.begin(), value.end(), matches) : matches(value);
 }
 

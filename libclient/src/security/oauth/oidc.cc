@@ -49,7 +49,8 @@ std::string refusalIn(const Json& body, std::string_view secret) {
 
 class OidcTokens final : public CredentialSource {
  public:
-  OidcTokens(OidcSettings settings, TokenSeams seams) : settings_(std::move(settings)), seams_(std::move(seams)) {}
+  OidcTokens(OidcSettings settings, TokenDependencies dependencies)
+      : settings_(std::move(settings)), dependencies_(std::move(dependencies)) {}
   Blocking obtainBlocks() const noexcept override { return Blocking::Awaited; }
 
   Result<std::shared_ptr<const Credential>> obtain(const std::atomic<bool>& cancelled) const override {
@@ -67,10 +68,10 @@ class OidcTokens final : public CredentialSource {
   Result<std::string> request(Grant grant, const std::atomic<bool>& cancelled) const {
     if (grant.assertion) {
       KLAMM_TRY_ASSIGN(grant.secret,
-                       makeAssertion(*grant.assertion, seams_.clock->wallMillis(), ErrorCode::NetworkException));
+                       makeAssertion(*grant.assertion, dependencies_.clock->wallMillis(), ErrorCode::NetworkException));
       grant.request.body += urlEncoded(grant.secret);
     }
-    KLAMM_TRY_ASSIGN(IssuedToken token, requestToken(grant.request, grant.secret, seams_.http, cancelled));
+    KLAMM_TRY_ASSIGN(IssuedToken token, requestToken(grant.request, grant.secret, dependencies_.http, cancelled));
     return std::move(token.value);
   }
 
@@ -82,7 +83,7 @@ class OidcTokens final : public CredentialSource {
   }
 
   const OidcSettings settings_;
-  const TokenSeams seams_;
+  const TokenDependencies dependencies_;
 };
 
 Result<HttpRequest> tokenRequest(const SaslInputs& inputs, const JaasConfig& jaas, const std::string& url) {
@@ -157,7 +158,7 @@ Result<IssuedToken> requestToken(const HttpRequest& request, std::string_view se
 }
 
 Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inputs, const JaasConfig& jaas,
-                                                           Extensions extensions, TokenSeams seams) {
+                                                           Extensions extensions, TokenDependencies dependencies) {
   KLAMM_TRY_ASSIGN(const std::string_view retriever,
                    builtInClass(inputs.lookUp, "sasl.oauthbearer.jwt.retriever.class",
                                 {"DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "JwtBearerJwtRetriever",
@@ -182,7 +183,7 @@ Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inp
     KLAMM_TRY_ASSIGN(HttpRequest request, tokenRequest(inputs, jaas, settings.url));
     KLAMM_TRY_ASSIGN(settings.grant, grantOf(inputs, jaas, std::move(request), retriever == "JwtBearerJwtRetriever"));
   }
-  return std::make_shared<OidcTokens>(std::move(settings), std::move(seams));
+  return std::make_shared<OidcTokens>(std::move(settings), std::move(dependencies));
 }
 
 }  // namespace klamm::security

@@ -26,6 +26,6 @@ struct IssuedToken {
 /// Fails with InvalidClientConfig and a message that says what to set.
 [[nodiscard]] Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inputs,
                                                                          const JaasConfig& jaas, Extensions extensions,
-                                                                         TokenSeams seams);
+                                                                         TokenDependencies dependencies);
 
 }  // namespace klamm::security

@@ -72,14 +72,14 @@ void PartitionLog::truncate() {
 }
 
 BufferChain PartitionLog::read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const {
-  BufferChain parts;
+  BufferChain chain;
   auto at = std::partition_point(batches_.begin(), batches_.end(),
                                  [offset](const Batch& one) { return one.header.lastOffset() < offset; });
   for (; at != batches_.end() && at->header.baseOffset < limit; ++at) {
-    if (!(atLeastOne && parts.empty()) && parts.size() + at->bytes.size() > maxBytes) break;
-    parts.add(Part(at->bytes));
+    if (!(atLeastOne && chain.empty()) && chain.size() + at->bytes.size() > maxBytes) break;
+    chain.add(ChainPart(at->bytes));
   }
-  return parts;
+  return chain;
 }
 
 PartitionLog::EpochEnd PartitionLog::endOf(std::int32_t epoch, std::int32_t currentEpoch) const {
