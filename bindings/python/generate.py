@@ -36,7 +36,7 @@ def statements(header):
     """Returns the declarations, without comments, `const` and needless spaces."""
     text = re.sub(r"(?s)/\*.*?\*/|//[^\n]*|\bconst\b", " ", header)
     text = " ".join(re.sub(HARMLESS_DIRECTIVES, "", text).split())
-    return [one.strip() for one in re.split(r";(?![^{]*})", re.sub(r" ?\* ?", "*", text)) if one.strip()]
+    return [part.strip() for part in re.split(r";(?![^{]*})", re.sub(r" ?\* ?", "*", text)) if part.strip()]
 
 
 def variable(text):
@@ -59,18 +59,18 @@ class Headers:
 
     def add(self, statement):
         if match := re.fullmatch(r"enum (?:\w+ )?\{(.*?),? ?\}", statement):
-            self.constants.update(parse(r"KLAMM_(\w+) = (-?[1-9]\d*|0)", one) for one in match[1].split(","))
+            self.constants.update(parse(r"KLAMM_(\w+) = (-?[1-9]\d*|0)", part) for part in match[1].split(","))
         elif match := re.fullmatch(r"typedef struct (\w+) \1_t", statement):
             self.types[f"{match[1]}_t*"] = "c_void_p"
         elif match := re.fullmatch(r"typedef [\w* ]+\(\*(\w+)\)\([^()]*\)", statement):
             self.types[match[1]] = "c_void_p"  # callbacks are written in C; see src/callbacks.c
         elif match := re.fullmatch(r"typedef struct (\w+) \{(.*); \} \1_t", statement):
             self.types[f"{match[1]}_t"] = class_name(match[1])
-            self.structs[class_name(match[1])] = [variable(one) for one in match[2].split(";")]
+            self.structs[class_name(match[1])] = [variable(part) for part in match[2].split(";")]
         else:
             head, parameters = parse(r"KLAMM_API ([\w* ]+)\((.*)\)", statement)
             result, name = variable(head)
-            self.functions[name] = result, [variable(one)[0] for one in parameters.split(",") if one != "void"]
+            self.functions[name] = result, [variable(part)[0] for part in parameters.split(",") if part != "void"]
 
     def ctype(self, kind):
         if kind in self.types:

@@ -88,7 +88,9 @@ def _itemized(error: errors.KafkaError, results: dict[K, T], failures: dict[K, e
 def _member_error(code: int, first: errors.KafkaError) -> errors.KafkaError:
     """The library describes only the first error of a removal, and has codes for the rest."""
     name = c.error_code_name(code).decode()
-    return copy.copy(first) if code == first.code else errors._exception(name, code, name, False, False, False)
+    if code == first.code:
+        return copy.copy(first)
+    return errors._exception(name, code, name, retriable=False, abortable=False, fatal=False)
 
 
 def _removal(group_id: str, reason: str, members: Sequence[object] = ()) -> tuple[object, ...]:
@@ -292,8 +294,9 @@ class AdminBackend(Backend):
         codes = (c_int32 * len(ids))()
         arguments = _removal(group_id, reason, structs.names("group_instance_ids", ids))
         if error := await Request(self, c.admin_remove_members_from_consumer_group, timeout, *arguments).outcome(codes):
-            failures = {one: _member_error(code, error) for one, code in zip(ids, codes) if code}
-            raise _itemized(error, {one: None for one in ids if failures and one not in failures}, failures)
+            failures = {member: _member_error(code, error) for member, code in zip(ids, codes) if code}
+            removed = {member: None for member in ids if failures and member not in failures}
+            raise _itemized(error, removed, failures)
 
     async def remove_all_members_from_consumer_group(
         self, group_id: str, *, reason: str = "", timeout: float | None = None

@@ -35,8 +35,8 @@ def _property(key: Any, value: object) -> tuple[bytes, bytes]:
 
 def new_topics(topics: Sequence[object]) -> tuple[object, int]:
     structs = []
-    for one in topics:
-        topic = _arguments.instance("each of topics", one, types.NewTopic)
+    for item in topics:
+        topic = _arguments.instance("each of topics", item, types.NewTopic)
         struct = c.NewTopic(name=_arguments.text("name", topic.name))
         if topic.partitions is not None:
             struct.partitions = _arguments.integer("partitions", topic.partitions, least=1)
@@ -62,7 +62,7 @@ def resources(name: str, changes: Sequence[tuple[object, object]]) -> tuple[obje
         resource = _arguments.instance(name, key, types.ConfigResource)
         kind = _arguments.instance("type", resource.type, types.ConfigResourceType)
         struct = c.ConfigResource(name=_arguments.text("name", resource.name), type=kind.value)
-        converted = [_change(one) for one in _arguments.items("a value in configs", values)]
+        converted = [_change(item) for item in _arguments.items("a value in configs", values)]
         struct.changes, struct.change_count = _array(c.AlterConfigOp, converted)
         structs.append(struct)
     return _array(c.ConfigResource, structs)

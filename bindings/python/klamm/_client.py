@@ -16,7 +16,7 @@ import warnings
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
 
-from . import _arguments, _library, _native, errors
+from . import _advice, _arguments, _library, _native, errors
 from . import _c as c
 from ._clock import monotonic
 from ._driver import LEVELS, Driver, apply_log_variable, log, run
@@ -39,7 +39,7 @@ def setting(key: str, value: object) -> str:
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, (list, tuple)):
-        return ",".join(setting(key, one) for one in value)
+        return ",".join(setting(key, item) for item in value)
     if isinstance(value, (str, os.PathLike)):
         return os.fsdecode(value)
     if isinstance(value, (int, float)):
@@ -82,8 +82,10 @@ class _TokenSource:
     def _wait(self) -> object:
         if not inspect.isbuiltin(_thread.start_new_thread):  # gevent's thread would end with the library's
             return self._function()
-        if (call := self._call) is None:
-            call = self._call = concurrent.futures.Future()
+        call = self._call
+        if call is None:
+            call = concurrent.futures.Future()
+            self._call = call
             try:
                 threading.Thread(target=self._run, args=(call,), name="klamm-token", daemon=True).start()
             except RuntimeError:  # Python 3.12 starts no thread at exit
@@ -122,7 +124,12 @@ class Backend(abc.ABC):
         self._tokens = _TokenSource(token_callback) if token_callback else None
         token_target: object = self._tokens and (self._tokens.provide, [])
         self._handle: Handle | None = Handle(self.kind, keep=(self._driver, token_target))
-        getattr(c, f"{self.kind}_new")(self._native_config(token_target), *self.options(), self._handle.out)
+        create = getattr(c, f"{self.kind}_new")
+        try:
+            create(self._native_config(token_target), *self.options(), self._handle.out)
+        except errors.ConfigError as error:
+            _advice.add_to_error(error)
+            raise
         _open.add(self)
 
     def options(self) -> tuple[object, ...]:
@@ -215,7 +222,8 @@ class Backend(abc.ABC):
     async def leave(self, error: BaseException | None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
         if error is None:
-            return await self.close()
+            await self.close()
+            return
         try:
             await self.close(None if isinstance(error, (Exception, SystemExit)) else EXIT_TIMEOUT)
         except Exception as failure:
@@ -229,7 +237,8 @@ class Backend(abc.ABC):
         if loop and loop.is_running() and not at_exit:
             loop.call_soon_threadsafe(lambda: self.spawn(self._close_and_log(timeout)))
             return
-        self.blocks = self.driver.blocks = True
+        self.blocks = True
+        self.driver.blocks = True
         run(self._close_and_log(timeout))
 
     async def _close_and_log(self, timeout: float) -> None:
@@ -263,7 +272,8 @@ class Backend(abc.ABC):
             self._tokens.deadline = 0
         self.stop(handle)
         driver.run_callbacks()
-        self._driver = self._handle = None
+        self._driver = None
+        self._handle = None
         driver.mailbox.detach()
         driver.collect()
         driver.detach()
@@ -295,7 +305,8 @@ def _close_all() -> None:
 def _on_worker_exit() -> None:
     main = threading.main_thread()
     if not main.is_alive() or all(thread.daemon or thread is main for thread in threading.enumerate()):
-        return _close_all()
+        _close_all()
+        return
 
     # In early versions of Python, a worker waits for its threads only after its finalizers, and has no later hook.
     def shut_down(join_threads: Callable[[], None] = getattr(threading, "_shutdown")) -> None:

@@ -13,10 +13,9 @@ from ._clock import monotonic
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import ConsumerRecord
-from ._reader import Reader, first_offsets
+from ._reader import CommitCallback, Reader, first_offsets
 from ._serialization import AnyDeserializer, Decoder
 from ._types import (
-    CommitCallback,
     Config,
     K,
     Listener,
@@ -212,7 +211,8 @@ class ConsumerBackend(Backend):
         Raises KafkaTimeoutError after `timeout` seconds, by default default.api.timeout.ms.
         Raises IllegalStateError if the partition is not assigned, and InvalidOffsetError if it has no position.
         """
-        topic, index = checked = _arguments.partition("partition", partition)
+        checked = _arguments.partition("partition", partition)
+        topic, index = checked
         deadline = self._deadline(timeout)
         while not (unread := first_offsets(self.cursor.taken).get(checked)):
             try:
@@ -377,7 +377,8 @@ class ConsumerBackend(Backend):
         if not self.is_closed and not self.is_inherited() and self.handle:
             if self._listeners.is_caller():
                 raise errors.IllegalStateError("a listener cannot close its consumer; raise an exception instead")
-            self.is_closing = self.cursor.is_interrupted = True  # ends the iterators
+            self.is_closing = True
+            self.cursor.is_interrupted = True  # ends the iterators
         await super().close(timeout)
 
     async def leave(self, error: BaseException | None) -> None:
@@ -396,12 +397,14 @@ class ConsumerBackend(Backend):
         except errors.KafkaError as error:
             if not error.fatal:  # otherwise the consumer cannot commit either
                 raise
-        self.cursor.taken = self.cursor.unfinished = ()
+        self.cursor.taken = ()
+        self.cursor.unfinished = ()
         self.cursor.detach()
 
     async def finish(self, timeout: float | None) -> None:
         driver, handle, listeners = self.driver, self.handle, self._listeners
-        deadline = self._close_deadline = monotonic() + seconds("timeout", timeout, 30)
+        deadline = monotonic() + seconds("timeout", timeout, 30)
+        self._close_deadline = deadline
         self._drop_records()
         closed = driver.start(c.consumer_close_async, handle, millis("timeout", timeout), self._membership)
         while not closed.is_done() and monotonic() < deadline:

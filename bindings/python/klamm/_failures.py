@@ -30,7 +30,7 @@ class FailedRecords:
     count: int = 0
 
 
-class _Pending:
+class _PendingFailures:
     """The failures that one flush() will raise."""
 
     def __init__(self) -> None:
@@ -38,17 +38,18 @@ class _Pending:
         self._callback_error: Exception | None = None
 
     def records(self) -> list[FailedRecords]:
-        return [one for one in list(self._records.values()) if one.count]
+        return [failed for failed in list(self._records.values()) if failed.count]
 
     def add_records(self, count: int, error: errors.KafkaError) -> FailedRecords:
         key = str(error)
         if key not in self._records and len(self.records()) >= _MAX_MESSAGES:
             key = error.name
-        for seen in [text for text, one in list(self._records.items()) if not one.count]:
+        for seen in [text for text, failed in list(self._records.items()) if not failed.count]:
             self._records.pop(seen, None)
         fresh = FailedRecords(copy.copy(error))
         # There is no call from here on, so another thread's flush() cannot come between.
-        records = self._records[key] = self._records[key] if key in self._records else fresh
+        records = self._records[key] if key in self._records else fresh
+        self._records[key] = records
         records.count += count
         return records
 
@@ -57,7 +58,7 @@ class _Pending:
 
     def take_records(self) -> list[FailedRecords]:
         records, self._records = self._records, {}
-        return [one for one in records.values() if one.count]
+        return [failed for failed in records.values() if failed.count]
 
     def take_callback_error(self) -> Exception | None:
         raised, self._callback_error = self._callback_error, None
@@ -67,7 +68,7 @@ class _Pending:
 class _Sender:
     def __init__(self) -> None:
         self.number = next(_numbers)
-        self.pending: weakref.WeakKeyDictionary[Failures, _Pending] = weakref.WeakKeyDictionary()
+        self.pending: weakref.WeakKeyDictionary[Failures, _PendingFailures] = weakref.WeakKeyDictionary()
         _senders[self.number] = self
 
 
@@ -80,7 +81,8 @@ def _sender_of(owner: Any) -> _Sender:
     try:
         sender: _Sender = owner._klamm_sender
     except AttributeError:  # a table of tasks could keep them alive, through the traceback of a callback's exception
-        sender = owner._klamm_sender = _Sender()
+        sender = _Sender()
+        owner._klamm_sender = sender
     return sender
 
 
@@ -96,7 +98,7 @@ class Failures:
     def __init__(self) -> None:
         self._thread = threading.local()  # is not global, because gevent may replace the class after the import
         self.has_real_threads = threading.local.__module__ == "_thread"
-        self._for_anyone = _Pending()
+        self._for_anyone = _PendingFailures()
 
     def current_sender(self) -> int:
         """Returns the number of the running task, or else of this thread."""
@@ -143,30 +145,30 @@ class Failures:
         if raised:
             raise raised
 
-    def _for_senders(self) -> list[_Pending]:
+    def _for_senders(self) -> list[_PendingFailures]:
         senders = [reference() for reference in _senders.valuerefs()]
         return [sender.pending[self] for sender in senders if sender and self in sender.pending]
 
-    def _for_caller(self) -> _Pending:
-        return self._caller().pending.get(self, _Pending())
+    def _for_caller(self) -> _PendingFailures:
+        return self._caller().pending.get(self, _PendingFailures())
 
     def _caller(self) -> _Sender:
         loop = asyncio._get_running_loop()
         task = asyncio.current_task(loop) if loop else None
         return _sender_of(task or self._thread)
 
-    def _recipients(self, sender_id: SenderId) -> list[_Pending]:
+    def _recipients(self, sender_id: SenderId) -> list[_PendingFailures]:
         if sender := _find(sender_id):
-            return [self._for_anyone, sender.pending.setdefault(self, _Pending())]
+            return [self._for_anyone, sender.pending.setdefault(self, _PendingFailures())]
         return [self._for_anyone]
 
 
 def _summary(failures: list[FailedRecords]) -> dict[str, int]:
-    return {str(one.error): one.count for one in failures}
+    return {str(failed.error): failed.count for failed in failures}
 
 
 def _add_notes(error: errors.KafkaError, failures: list[FailedRecords], whose: str) -> None:
-    if count := sum(one.count for one in failures):
+    if count := sum(failed.count for failed in failures):
         subject = f"1 record{whose} was" if count == 1 else f"{count} records{whose} were"
         error.add_note(f"{subject} not delivered")
     for other in failures:

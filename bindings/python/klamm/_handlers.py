@@ -10,16 +10,14 @@ import queue
 import threading
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
 from types import CoroutineType, coroutine
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from . import _c as c
 from . import _clock, errors
 from ._driver import Call, Driver, log, run
+from ._library import Handle
 from ._native import Attempt, ConsumerRecord, take_attempt
 from ._serialization import Decoder, WouldBlock
-
-if TYPE_CHECKING:
-    from ._parallel import ParallelBackend
 
 CHECK_INTERVAL = 0.1
 """Seconds between the checks for attempts that were abandoned, or may no longer start."""
@@ -57,12 +55,12 @@ def _describe(error: BaseException) -> tuple[bytes, bytes]:
     return name.encode(errors="replace"), text.replace("\0", "\\0").encode(errors="replace")
 
 
-def _deciding(error: BaseException) -> BaseException:
+def _least_blaming(error: BaseException) -> BaseException:
     """Returns the member of an exception group, such as a TaskGroup's, that blames the record least."""
     if not isinstance(error, ExceptionGroup):
         return error
     return min(
-        map(_deciding, error.exceptions),
+        map(_least_blaming, error.exceptions),
         key=lambda e: (not _ends_run(e), not isinstance(e, errors.RegistryUnavailableError), isinstance(e, Reject)),
     )
 
@@ -73,10 +71,30 @@ def _ends_run(error: BaseException) -> bool:
     return isinstance(error, errors.RegistryAccessError) or not isinstance(error, (Exception, asyncio.CancelledError))
 
 
+class AttemptSource(Protocol):
+    """The part of a parallel consumer that its handlers use."""
+
+    blocks: bool
+    concurrency: int
+    decoder: Decoder | None
+    drain_timeout: float
+    is_stopping: bool
+
+    @property
+    def handle(self) -> Handle:
+        """The klamm_parallel_consumer_t."""
+
+    def is_inherited(self) -> bool:
+        """Returns whether this process is a forked child of the consumer's."""
+
+    def request_stop(self) -> None:
+        """Makes the run end, without waiting."""
+
+
 class Handlers(abc.ABC):
     """The calls of the handler in one run()."""
 
-    def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
+    def __init__(self, consumer: AttemptSource, handler: Callable[[Any], object]) -> None:
         self._consumer, self._handler = consumer, handler
         self._native = consumer.handle
         self.fatal: BaseException | None = None  # run() raises it
@@ -90,7 +108,8 @@ class Handlers(abc.ABC):
 
     def _start_ready(self) -> None:
         for _ in range(self._consumer.concurrency):  # eager tasks may finish at once, and must not starve the loop
-            if not (attempt := self._take()):
+            attempt = self._take()
+            if not attempt:
                 return
             self._start(attempt)
 
@@ -134,13 +153,13 @@ class Handlers(abc.ABC):
                 return
             result = await self._complete(self._handler(record))
             if result is not None and isinstance(result, _UNFINISHED_WORK):
-                raise _Misuse(
+                raise _WrongHandlerKind(
                     f"the handler returned a {type(result).__name__} instead of finishing its work: "
                     + ("for coroutines, use klamm.aio.ParallelConsumer" if self._consumer.blocks else "await it")
                 )
             attempt._end(c.VERDICT_SUCCEEDED)
         except BaseException as error:
-            self._on_exception(attempt, _deciding(error))
+            self._on_exception(attempt, _least_blaming(error))
         finally:
             attempt._end()
 
@@ -167,7 +186,7 @@ class Handlers(abc.ABC):
     def _on_exception(self, attempt: Attempt, error: BaseException) -> None:
         is_cancelled = isinstance(error, asyncio.CancelledError)
         if _ends_run(error):
-            self._abort(TypeError(*error.args) if isinstance(error, _Misuse) else error)
+            self._abort(TypeError(*error.args) if isinstance(error, _WrongHandlerKind) else error)
         elif isinstance(error, Reject):
             self._fail(attempt, c.VERDICT_REJECTED, error)
         elif self._is_stopping():  # the shutdown may be the cause
@@ -189,14 +208,14 @@ class Handlers(abc.ABC):
         log.debug("a record failed in attempt %d", attempt.number, exc_info=error)
 
 
-class _Misuse(BaseException):
+class _WrongHandlerKind(BaseException):
     """Ends the run with a TypeError. A handler of the wrong kind would otherwise make every record a dead letter."""
 
 
-class Threads(Handlers):
+class ThreadHandlers(Handlers):
     """Has a thread for each attempt that can be open. They are daemons, so that Ctrl-C can leave a stuck handler."""
 
-    def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
+    def __init__(self, consumer: AttemptSource, handler: Callable[[Any], object]) -> None:
         super().__init__(consumer, handler)
         self._attempts: queue.SimpleQueue[Attempt | None] = queue.SimpleQueue()
         self._threads: list[threading.Thread] = []
@@ -223,7 +242,10 @@ class Threads(Handlers):
             await driver.until(ended.is_done, descriptor=ready)
 
     def _work(self) -> None:
-        while not self._consumer.is_inherited() and (attempt := self._attempts.get()):
+        while not self._consumer.is_inherited():
+            attempt = self._attempts.get()
+            if not attempt:
+                break
             contextvars.Context().run(run, self._handle(attempt))
         self._attempts.put(None)  # for the next thread
 
@@ -235,14 +257,14 @@ class Threads(Handlers):
             concurrent.futures.wait([future], CHECK_INTERVAL)
 
 
-class Tasks(Handlers):
+class TaskHandlers(Handlers):
     """Has a task for each open attempt.
 
     A task goes on to the next attempt, because a new task would first wait for a whole turn of the loop. It ends
     instead if its handler never suspended, so that the other tasks get their turn.
     """
 
-    def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
+    def __init__(self, consumer: AttemptSource, handler: Callable[[Any], object]) -> None:
         super().__init__(consumer, handler)
         self._loop, self._caller = asyncio.get_running_loop(), asyncio.current_task()
         self._earlier_cancellations = _cancellations(self._caller)
@@ -260,9 +282,13 @@ class Tasks(Handlers):
         for left in reversed(range(_ATTEMPTS_PER_TASK)):
             has_suspended = await _run_in(contextvars.Context(), self._handle(attempt))
             is_reusable = left and has_suspended and not task.cancelling() and task not in self._cancelled
-            if not is_reusable or not (following := self._take()):
+            if not is_reusable:
                 return
-            attempt = self._tasks[task] = following
+            following = self._take()
+            if not following:
+                return
+            attempt = following
+            self._tasks[task] = attempt
 
     def _on_ready(self) -> None:
         try:
@@ -313,7 +339,7 @@ class Tasks(Handlers):
 
     async def _complete(self, result: object) -> object:
         if not isinstance(result, (CoroutineType, Awaitable)):
-            raise _Misuse(
+            raise _WrongHandlerKind(
                 f"the handler must return an awaitable, not {type(result).__name__}: define it with async def"
             )
         try:

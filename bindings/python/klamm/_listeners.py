@@ -58,7 +58,8 @@ class Listeners:
         if listener is None:
             return
         if not self.is_idle():
-            return self._defer(lambda: listener(partitions), may_extend)
+            self._defer(lambda: listener(partitions), may_extend)
+            return
         outer = self._is_calling
         try:
             self._is_calling = True

@@ -1,11 +1,11 @@
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, Generic, TypeAlias, final
+from typing import Any, Generic, TypeAlias, TypeVar, final
 
-from ._failures import Caller
-from ._reports import Reports
-from ._types import DeliveryCallback, Headers, K, KeyIn, TimestampType, V, ValueIn
-from .errors import KafkaError
+from ._types import Headers, K, KeyIn, TimestampType, V, ValueIn
+
+# KafkaError. This module cannot name it, because errors.py imports ConsumerRecord.
+_Error = TypeVar("_Error")
 
 # A klamm_partition_t: topic, partition, offset, metadata, leader epoch and timestamp.
 _Row: TypeAlias = tuple[str, int, int, str, int | None, int]
@@ -21,8 +21,11 @@ on_partitions_assigned: int  # these pass (their name, rows)
 on_partitions_revoked: int
 on_partitions_lost: int
 
-def exception_at(address: int, /) -> KafkaError:
-    """Converts a klamm_error_t."""
+def set_exception_factory(function: Callable[..., Exception], /) -> None:
+    """Sets the function that makes a KafkaError from the fields of a klamm_error_t."""
+
+def exception_at(address: int, /) -> Any:
+    """Converts a klamm_error_t with that function."""
 
 def rows_at(address: int, /) -> list[_Row]:
     """Converts a klamm_partitions_t."""
@@ -44,14 +47,14 @@ def monotonic() -> float:
 
 def try_send(
     mailbox: Mailbox | None,
-    sender: Caller,
+    sender: int | asyncio.Task[Any] | None,
     topic: str,
     value: object,
     key: object,
     headers: Headers,
     partition: int | None,
     timestamp: int | None,
-    receiver: DeliveryCallback | asyncio.Future[RecordMetadata] | None,
+    receiver: Callable[[RecordMetadata, Any], object] | asyncio.Future[RecordMetadata] | None,
     /,
 ) -> bool:
     """Dispatches the mailbox and sends. Returns False if the record has to wait, or after a close or fork."""
@@ -128,9 +131,7 @@ class ObservedHeaders:
     """
 
     headers: Headers
-    def __new__(
-        cls, headers: Headers, observer: Callable[[int, int, int, KafkaError | None], None], /
-    ) -> ObservedHeaders: ...
+    def __new__(cls, headers: Headers, observer: Callable[[int, int, int, Any], None], /) -> ObservedHeaders: ...
     @property
     def is_queued(self) -> bool:
         """Whether the producer has accepted the record, so that the observer will be called."""
@@ -164,7 +165,8 @@ class Owner:
 @final
 class Mailbox:
     rounds: int  # counts the outermost calls of dispatch() that have succeeded
-    def __new__(cls, owner: Reports, read_end: int, write_end: int, /) -> Mailbox: ...
+    def __new__(cls, owner: object, read_end: int, write_end: int, /) -> Mailbox:
+        """dispatch() calls the methods of `owner`; see _reports.py."""
     def attach(self, producer: int, current_sender: Callable[[], int], has_real_threads: bool, /) -> None:
         """Sets the address of the producer that try_send() uses, and those two members of its Failures."""
     def current_sender(self) -> int:
@@ -198,7 +200,7 @@ class Cursor:
     ) -> Iterator[ConsumerRecord[K, V]]:
         """Each step takes a record, and calls `decode`. Without a result, it calls `wait`, and then stops."""
 
-class Sender(Generic[KeyIn, ValueIn]):
+class Sender(Generic[_Error, KeyIn, ValueIn]):
     _mailbox: Mailbox | None  # with None, or if the record has to wait, send() calls _send()
     def send(
         self,
@@ -209,7 +211,7 @@ class Sender(Generic[KeyIn, ValueIn]):
         headers: Headers = None,
         partition: int | None = None,
         timestamp: int | None = None,
-        on_delivery: DeliveryCallback | None = None,
+        on_delivery: Callable[[RecordMetadata, _Error | None], object] | None = None,
     ) -> None:
         """Queues a record, like Java's send(). Waits up to max.block.ms for metadata, schemas and buffer space.
 

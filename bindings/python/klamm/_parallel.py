@@ -8,7 +8,7 @@ from . import _arguments, _library, errors
 from . import _c as c
 from ._client import Backend, Client
 from ._driver import Call, Driver, log, run
-from ._handlers import Handlers, Tasks, Threads
+from ._handlers import Handlers, TaskHandlers, ThreadHandlers
 from ._library import Handle
 from ._native import ConsumerRecord
 from ._serialization import AnyDeserializer, Decoder
@@ -78,9 +78,10 @@ class ParallelBackend(Backend):
         if not self._only_run.acquire(blocking=False):
             raise errors.IllegalStateError("run() was already called: create a new ParallelConsumer")
         driver, handle = self.check_usable()
-        handlers = Threads(self, handler) if self.blocks else Tasks(self, handler)
+        handlers = ThreadHandlers(self, handler) if self.blocks else TaskHandlers(self, handler)
         try:
-            ended = self._ended = driver.start(c.parallel_consumer_start, handle, names, len(names))
+            ended = driver.start(c.parallel_consumer_start, handle, names, len(names))
+            self._ended = ended
             try:
                 await handlers.dispatch(driver, ended, _library.number(c.parallel_consumer_ready_descriptor, handle))
             except GeneratorExit:
@@ -117,7 +118,9 @@ def _failure_of(handle: Handle, ended: Call, handlers: Handlers) -> BaseExceptio
     error = ended.outcome()[1]
     if isinstance(error, errors.RecordProcessingError):
         (row,) = _library.rows(c.parallel_consumer_failed_record, handle)
-        error.topic_partition, error.offset, error.__cause__ = TopicPartition(*row[:2]), row[2], handlers.cause
+        error.topic_partition = TopicPartition(*row[:2])
+        error.offset = row[2]
+        error.__cause__ = handlers.cause
     return error
 
 

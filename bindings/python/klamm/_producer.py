@@ -62,7 +62,8 @@ class ProducerBackend(Backend):
             raise errors.ConfigError(f"the setting {min(keys)} has no effect with partitioner=: remove one of them")
         self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic
         self._transaction = 0  # counts commits and aborts
-        self._in_transaction = self.in_block = False
+        self._in_transaction = False
+        self.in_block = False
         self._failed_send: errors.KafkaError | None = None  # the library never had that record of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
@@ -119,7 +120,8 @@ class ProducerBackend(Backend):
             except WouldBlock as blocked:
                 waiter.lookup = blocked.future
                 return False
-            waiter.encoder = waiter.lookup = None
+            waiter.encoder = None
+            waiter.lookup = None
         return True
 
     def _try_send(self, waiter: _Waiter) -> bool:
@@ -162,7 +164,8 @@ class ProducerBackend(Backend):
 
     async def wait_and_send(self, waiter: _Waiter) -> None:
         if self.blocks:
-            return await self._admit(waiter)
+            await self._admit(waiter)
+            return
         if self.is_closing:
             raise self.closed_error()
         driver = self.driver
@@ -311,7 +314,8 @@ class ProducerBackend(Backend):
         if running:
             await self._await_call(*running, timeout)
         if not running or running[0] != name or arguments:
-            running = self._running = name, driver.start(getattr(c, f"producer_{name}_async"), self.handle, *arguments)
+            running = name, driver.start(getattr(c, f"producer_{name}_async"), self.handle, *arguments)
+            self._running = running
             await self._await_call(*running, timeout)
         driver.run_callbacks()
         self._running = None
@@ -336,7 +340,9 @@ class ProducerBackend(Backend):
         Raises IllegalStateError before init_transactions(), or if the last transaction has not ended.
         """
         c.producer_begin_transaction(self.handle)
-        self._running = self._ending = self._failed_send = None
+        self._running = None
+        self._ending = None
+        self._failed_send = None
         self._in_transaction = True
 
     async def send_offsets_to_transaction(self, offsets: Offsets, group: ConsumerGroupMetadata) -> None:
@@ -462,7 +468,9 @@ class Transaction:
 def _choose(partitioner: Partitioner, topic: str, key: object, count: int) -> int:
     if not isinstance(key, bytes | bytearray | memoryview | str | None):
         raise _arguments.wrong_type("key", "bytes, str or None", key)
-    data = key.encode() if isinstance(key, str) else None if key is None else bytes(key)
+    if isinstance(key, str):
+        key = key.encode()
+    data = None if key is None else bytes(key)
     chosen = _arguments.integer("the result of partitioner", partitioner(topic, data, count), 64, -(1 << 63))
     if not 0 <= chosen < count:
         raise errors.IllegalArgumentError(f"partitioner returned {chosen}, but topic {topic!r} has 0 to {count - 1}")
@@ -501,7 +509,9 @@ class ProducerBase(Client[ProducerBackend], Generic[KeyIn, ValueIn]):
     transaction = plain(ProducerBackend.transaction)
 
 
-class Producer(_native.Sender[KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], BlockingClient[ProducerBackend]):
+class Producer(
+    _native.Sender[errors.KafkaError, KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], BlockingClient[ProducerBackend]
+):
     """Sends records, like Java's KafkaProducer. It is thread-safe.
 
     config: has the keys of Java's producer.

@@ -85,7 +85,8 @@ class _Run:
     """One run. Only the test's body meets the fault, and its fixtures do not."""
 
     def __init__(self, session: Session, timeout: float) -> None:
-        self.failure = self.output = ""
+        self.failure = ""
+        self.output = ""
         self.is_skipped = False
         self._session = session
         self._watchdog = _Watchdog(timeout)
@@ -154,7 +155,8 @@ class Exploration:
         test = shlex.quote(f"{file}::{self._item.nodeid.partition('::')[2]}")
         session.call("explore", command=f"pytest {test} --klamm-replay ", **settings)
         while "fault" in (step := session.call("next")):
-            run = self.run = _Run(session, timeout)
+            run = _Run(session, timeout)
+            self.run = run
             self._run_once(step["fault"], keeps_output=bool(replay))
             if run.is_skipped and step["fault"] == "none":
                 return

@@ -22,8 +22,9 @@ from ._driver import Call
 from ._listeners import Listeners
 from ._native import ConsumerRecord
 from ._serialization import Decoder, WouldBlock
-from ._types import CommitCallback, OffsetAndMetadata, TopicPartition
+from ._types import OffsetAndMetadata, TopicPartition
 
+CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], errors.KafkaError | None], object]
 Positions: TypeAlias = dict[TopicPartition, OffsetAndMetadata]
 Records: TypeAlias = list[ConsumerRecord[Any, Any]]
 _TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
@@ -31,7 +32,9 @@ _TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
 
 def first_offsets(records: Sequence[ConsumerRecord]) -> Positions:
     first = {(record.topic, record.partition): record for record in reversed(records)}
-    return {TopicPartition(*key): OffsetAndMetadata(one.offset, "", one.leader_epoch) for key, one in first.items()}
+    return {
+        TopicPartition(*key): OffsetAndMetadata(record.offset, "", record.leader_epoch) for key, record in first.items()
+    }
 
 
 @dataclasses.dataclass
@@ -73,7 +76,9 @@ class Reader:
         """Finishes all records, or those before an explicit commit, so that no later commit goes back to them."""
         ends = {tuple(partition): at.offset for partition, at in (offsets or {}).items()}
         left = () if offsets is None else self.cursor.unfinished
-        self.cursor.unfinished = tuple(one for one in left if one.offset >= ends.get((one.topic, one.partition), 0))
+        self.cursor.unfinished = tuple(
+            record for record in left if record.offset >= ends.get((record.topic, record.partition), 0)
+        )
 
     def put_back(self, kept: int = 0) -> None:
         """Makes the library fetch the taken records again, except for the first `kept`."""

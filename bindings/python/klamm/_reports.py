@@ -6,7 +6,7 @@ from collections.abc import Generator
 from typing import Any
 
 from . import _c as c
-from . import _clock, errors
+from . import _advice, _clock, errors
 from ._clock import monotonic
 from ._failures import FailedRecords, Failures, SenderId
 from ._native import RecordMetadata
@@ -51,10 +51,13 @@ class FailedFuture(SendFuture):
 class Reports:
     def __init__(self) -> None:
         self.failures = Failures()
-        self._quiet_until = self._check_at = 0.0
+        self._quiet_until = 0.0
+        self._check_at = 0.0
 
     def on_log(self, level: int, line: str) -> None:
-        log.log(LEVELS[level], "%s", errors._with_python_names(line))
+        if level == c.LOG_WARN:
+            line += _advice.for_warning(line)
+        log.log(LEVELS[level], "%s", line)
 
     def on_failed_records(self, sender: SenderId, count: int, error: errors.KafkaError) -> None:
         self.failures.add_records(sender, count, error)
@@ -62,7 +65,8 @@ class Reports:
 
     def on_failed_future(self, sender: SenderId, future: Any, error: errors.KafkaError) -> None:
         if future.done() or future.get_loop().is_closed():
-            return self.on_failed_records(sender, 1, error)
+            self.on_failed_records(sender, 1, error)
+            return
         future.unseen = self.failures.add_records(sender, 1, error)
         future.__class__ = FailedFuture
         future.set_exception(error)
@@ -87,9 +91,9 @@ class Reports:
 
     def _log_failures(self) -> None:
         recent = self.failures.since_last_flush()
-        failures = [one for one in recent if not isinstance(one.error, errors.TransactionAbortedError)]
+        failures = [failed for failed in recent if not isinstance(failed.error, errors.TransactionAbortedError)]
         if failures and self._may_log():
-            count = sum(one.count for one in failures)
+            count = sum(failed.count for failed in failures)
             log.error("a record was not delivered (%d since the last flush): %s", count, failures[-1].error)
 
     def _may_log(self) -> bool:

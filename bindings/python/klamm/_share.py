@@ -15,8 +15,8 @@ from ._driver import Call, run
 from ._library import Handle
 from ._native import ConsumerRecord
 from ._serialization import Decoder
-from ._share_reader import ShareReader
-from ._types import AcknowledgementCallback, Config, K, TokenCallback, TopicPartition, V
+from ._share_reader import AcknowledgementCallback, ShareReader
+from ._types import Config, K, TokenCallback, TopicPartition, V
 
 _MODE = "share.acknowledgement.mode"
 
@@ -72,7 +72,8 @@ class ShareBackend(Backend):
         """
         names = _arguments.texts("topics", topics)
         if not len(names):
-            return self.unsubscribe()
+            self.unsubscribe()
+            return
         c.share_consumer_subscribe(self.handle, names, len(names))
 
     def unsubscribe(self) -> None:
@@ -257,7 +258,7 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
     close = blocking(ShareBackend.close)
 
 
-class Steps:
+class IteratorBase:
     """The state of an iterator. A generator would end at its first exception."""
 
     def __init__(self, consumer: ShareBase[Any, Any], timeout: float | None) -> None:
@@ -267,7 +268,7 @@ class Steps:
         self.reader = consumer._backend.reader
 
 
-class _Records(Steps):
+class _Records(IteratorBase):
     def __iter__(self) -> "_Records":
         return self
 

@@ -11,7 +11,8 @@ Ctrl-C can interrupt any call. So each change of state is one assignment, and th
 import asyncio
 import sys
 import threading
-from typing import Any
+from collections.abc import Callable
+from typing import Any, TypeAlias
 
 from . import _c as c
 from . import _library, _native, errors
@@ -21,7 +22,9 @@ from ._library import Handle
 from ._native import ConsumerRecord
 from ._reader import Records
 from ._serialization import Decoder, WouldBlock
-from ._types import AcknowledgementCallback, TopicPartition
+from ._types import TopicPartition
+
+AcknowledgementCallback: TypeAlias = Callable[[dict[TopicPartition, set[int]], errors.KafkaError | None], object]
 
 _SECONDS_PER_TURN = 0.005  # for an iterator's steps between two full polls, which also let other tasks run
 _SEND_INTERVAL = 0.1  # seconds; a slow loop must send its acknowledgements before their locks expire
@@ -41,7 +44,8 @@ class ShareReader:
         # What the next poll or commit acknowledges, and how.
         self._due: tuple[tuple[ConsumerRecord, ...], int] | None = None
         self._held: dict[tuple[str, int, int], bool] = {}  # in explicit mode: whether each record has an outcome
-        self._turn_ends = self._sends_at = 0.0
+        self._turn_ends = 0.0
+        self._sends_at = 0.0
 
     def is_polled_elsewhere(self) -> bool:
         return self._thread is not None and self._thread != threading.get_ident()
@@ -62,7 +66,8 @@ class ShareReader:
         _native.acknowledge(handle.address, (record,), kind)
         self._held[key], self._due = True, None
         if kind == c.ACKNOWLEDGE_RENEW:
-            self._turn_ends = self._sends_at = 0.0
+            self._turn_ends = 0.0
+            self._sends_at = 0.0
 
     def finish(self, handle: Handle) -> None:
         """Accepts the records that were handed out last in implicit mode, or releases a bad one."""
@@ -84,7 +89,7 @@ class ShareReader:
         """Python raises KeyboardInterrupt only at calls and loops, so none comes between this and a caller's return."""
         end = self._next + len(records)
         if self._is_explicit:
-            self._held, self._next = {(one.topic, one.partition, one.offset): False for one in records}, end
+            self._held, self._next = {(record.topic, record.partition, record.offset): False for record in records}, end
         else:
             self._due, self._next = (self._records[self._next : end], c.ACKNOWLEDGE_ACCEPT), end
         return records
@@ -149,7 +154,8 @@ class ShareReader:
         mailbox = self._backend.driver.mailbox
         try:
             if self._next >= len(self._records):
-                polled = self._polled = Handle("records")
+                polled = Handle("records")
+                self._polled = polled
                 c.share_consumer_poll(handle, 0, polled.out)
                 self._convert()
             elif sends_now or monotonic() >= self._sends_at:

@@ -138,7 +138,8 @@ class TransformLoop:
     async def _repeat(self, operation: Callable[[], Awaitable[None]]) -> None:
         for attempt in itertools.count(1):
             try:
-                return await operation()
+                await operation()
+                return
             except errors.KafkaTimeoutError:
                 if attempt >= self._max_attempts or self._consumer.cursor.is_interrupted:
                     raise

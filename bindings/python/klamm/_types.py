@@ -5,8 +5,6 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from . import _constants
-from ._native import RecordMetadata
-from .errors import KafkaError
 
 
 class TimestampType(enum.IntEnum):
@@ -66,9 +64,6 @@ Data: TypeAlias = bytes | bytearray | memoryview | str | None
 Headers: TypeAlias = Mapping[str, Data] | Sequence[tuple[str, Data]] | None
 Partition: TypeAlias = tuple[str, int]
 Offsets: TypeAlias = Mapping[Any, int | OffsetAndMetadata]  # Mapping would reject subtypes of Partition as keys
-DeliveryCallback: TypeAlias = Callable[[RecordMetadata, KafkaError | None], object]
-CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], KafkaError | None], object]
-AcknowledgementCallback: TypeAlias = Callable[[dict[TopicPartition, set[int]], KafkaError | None], object]
 Listener: TypeAlias = Callable[[list[TopicPartition]], object]
 Partitioner: TypeAlias = Callable[[str, bytes | None, int], int]
 TokenCallback: TypeAlias = Callable[[], OAuthBearerToken]

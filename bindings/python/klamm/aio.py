@@ -213,7 +213,7 @@ class ShareConsumer(ShareBase[K, V], AsyncClient[ShareBackend]):
     close = awaiting(ShareBackend.close)
 
 
-class _ShareRecords(_share.Steps):
+class _ShareRecords(_share.IteratorBase):
     def __aiter__(self) -> "_ShareRecords":
         return self
 

@@ -1,13 +1,10 @@
 """The exceptions. An error that has no class here is a plain KafkaError, whose `name` identifies it."""
-import re
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from . import _constants
-
-if TYPE_CHECKING:
-    from ._native import ConsumerRecord
-    from ._types import OffsetAndMetadata, TopicPartition
+from . import _constants, _native
+from ._native import ConsumerRecord
+from ._types import OffsetAndMetadata, TopicPartition
 
 __all__ = [
     "AuthenticationError",
@@ -186,9 +183,9 @@ class InvalidOffsetError(KafkaError):
 
     name = "OFFSET_OUT_OF_RANGE"
     _other_names = ("NO_OFFSET_FOR_PARTITION",)
-    partitions: Mapping["TopicPartition", int | None] = {}
+    partitions: Mapping[TopicPartition, int | None] = {}
     """The partitions that need a seek, each with its invalid position, or None if it has none."""
-    divergent_offsets: Mapping["TopicPartition", "OffsetAndMetadata"] = {}
+    divergent_offsets: Mapping[TopicPartition, OffsetAndMetadata] = {}
     """If logs were truncated: where each begins to differ from what was read, as in Java's LogTruncationException."""
 
 
@@ -223,9 +220,9 @@ class RecordDeserializationError(SerializationError):
     A ShareConsumer releases the record instead, and continues. Java throws RecordDeserializationException.
     """
 
-    topic_partition: "TopicPartition"
+    topic_partition: TopicPartition
     offset: int
-    record: "ConsumerRecord"
+    record: ConsumerRecord
     """The record, with its key and value as bytes."""
     is_key: bool
     """Whether the key has failed, and not the value."""
@@ -239,7 +236,7 @@ class RecordProcessingError(KafkaError):
     """
 
     name = "PROCESSING_FAILED"
-    topic_partition: "TopicPartition"
+    topic_partition: TopicPartition
     """Where the record is stored, which may be a retry topic."""
     offset: int
 
@@ -273,45 +270,6 @@ _CLASSES = {
 for _kind in _CLASSES.values():
     _kind.code = getattr(_constants, _kind.name)
 
-# The C++ names in the library's messages. They are listed, because a topic or a JAAS option can look the same.
-_IN_SNAKE_CASE = """
-    abortTransaction beginTransaction commitTransaction initTransactions sendOffsetsToTransaction partitionsFor
-    commitAsync currentLag
-    describeCluster createTopics listTopics describeTopics deleteTopics createPartitions describeConfigs
-    incrementalAlterConfigs listGroups describeConsumerGroups describeClassicGroups deleteConsumerGroups
-    removeMembersFromConsumerGroup removeAllMembersFromConsumerGroup listConsumerGroupOffsets alterConsumerGroupOffsets
-    deleteConsumerGroupOffsets listOffsets deleteRecords createAcls describeAcls deleteAcls
-    describeShareGroups listShareGroupOffsets alterShareGroupOffsets deleteShareGroupOffsets deleteShareGroups
-"""
-_PYTHON_NAMES = {name: re.sub("(?=[A-Z])", "_", name).lower() for name in _IN_SNAKE_CASE.split()} | {
-    "flushAsync": "flush",
-    "closeAsync": "close",
-    "whenWritable": "send",
-    "subscribePattern": "subscribe",
-    "onPartitionsRevoked()": "on_partitions_revoked",
-    "token callback": "oauth_bearer_token_callback",
-    "value is NULL, or expires_at is not positive": "expires_at must be positive",
-    "a send's callback": "on_delivery",
-    "wait for the future to send synchronously": "call send_and_wait() to wait for a record",
-    "Config::setLogger() controls logging": "set the level of the logger 'klamm' instead",
-    "a Serializer object in ProducerOptions::keySerializer": "a function as key_serializer=",
-    "a Serializer object in ProducerOptions::valueSerializer": "a function as value_serializer=",
-    "a Deserializer object in ConsumerOptions::keyDeserializer": "a function as key_deserializer=",
-    "a Deserializer object in ConsumerOptions::valueDeserializer": "a function as value_deserializer=",
-    "a Partitioner object in ProducerOptions::partitioner": "a function as partitioner=",
-    "the template arguments of Producer and ProducerOptions": "key_serializer= and value_serializer=",
-    "pass objects in ProducerOptions::interceptors or ConsumerOptions::interceptors": (
-        "Python's clients have no interceptors; use klamm.otel for tracing"
-    ),
-    "let the broker match it with group.protocol=consumer and a SubscriptionPattern": "list the topics",
-}
-_CXX_NAME = rf"(?<![\w'.=/-])(?:{'|'.join(map(re.escape, _PYTHON_NAMES))})(?![\w.-])"
-
-
-def _with_python_names(message: str) -> str:
-    """Rewrites an error or a log line of the library: "beginTransaction()" becomes "begin_transaction()"."""
-    return re.sub(_CXX_NAME, lambda name: _PYTHON_NAMES[name[0]], message)
-
 
 def _add_details(error: KafkaError, rows: Sequence[Any] = (), divergent_rows: Sequence[Any] = ()) -> None:
     if not rows:
@@ -321,8 +279,6 @@ def _add_details(error: KafkaError, rows: Sequence[Any] = (), divergent_rows: Se
     elif isinstance(error, InvalidTopicError):
         error.invalid_topics = frozenset(row[0] for row in rows)
     elif isinstance(error, InvalidOffsetError):
-        from ._types import OffsetAndMetadata, TopicPartition  # that module imports this one
-
         error.partitions = {TopicPartition(*row[:2]): row[2] if row[2] >= 0 else None for row in rows}
         error.divergent_offsets = {TopicPartition(*row[:2]): OffsetAndMetadata(*row[2:5]) for row in divergent_rows}
 
@@ -330,8 +286,11 @@ def _add_details(error: KafkaError, rows: Sequence[Any] = (), divergent_rows: Se
 def _exception(
     message: str, code: int, name: str, retriable: int, abortable: int, fatal: int, *details: Sequence[Any]
 ) -> KafkaError:
-    error = _CLASSES.get(name, KafkaError)(_with_python_names(message))
+    error = _CLASSES.get(name, KafkaError)(message)
     error.code, error.name = code, name
     error.retriable, error.abortable, error.fatal = bool(retriable), bool(abortable), bool(fatal)
     _add_details(error, *details)
     return error
+
+
+_native.set_exception_factory(_exception)

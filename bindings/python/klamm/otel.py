@@ -104,7 +104,7 @@ def process(record: ConsumerRecord[Any, Any], *, group: str | None = None) -> It
     """
     span, active = _start_process(record, group)
     try:
-        with _Active(span, active):
+        with _ActiveSpan(span, active):
             yield span
     finally:
         _end_process(span)
@@ -120,7 +120,7 @@ def traced(
 
     async def finish(result: Awaitable[object], span: trace.Span, active: context.Context) -> object:
         try:
-            with _Active(span, active):
+            with _ActiveSpan(span, active):
                 return await result
         finally:
             _end_process(span)
@@ -133,7 +133,7 @@ def traced(
         span, active = _start_process(record, group)
         result = None
         try:
-            with _Active(span, active):
+            with _ActiveSpan(span, active):
                 result = handler(record)
         finally:
             if not inspect.isawaitable(result):
@@ -144,7 +144,7 @@ def traced(
     return cast(Callable[[ConsumerRecord[K, V]], _T], functools.wraps(handler)(wrapper))
 
 
-class _Active:
+class _ActiveSpan:
     """Makes a context current, and notes an exception in its span."""
 
     def __init__(self, span: trace.Span, active: context.Context) -> None:
@@ -225,7 +225,7 @@ def _end_send(span: trace.Span, partition: int, offset: int, time_ns: int | None
         log.exception("cannot end the span of a record")
 
 
-class _Send:
+class _SendSpan:
     """Starts a record's span. As a context manager, it returns the headers to send.
 
     Once the record is queued, its report ends the span, even if the call is interrupted.
@@ -265,13 +265,13 @@ class _Send:
 
 def _with_span(send: Callable[..., Any]) -> Callable[..., Any]:
     def blocking(self: object, /, topic: str, value: object, *, headers: object = None, **others: object) -> object:
-        with _Send(topic, headers) as headers:
+        with _SendSpan(topic, headers) as headers:
             return send(self, topic, value, headers=headers, **others)
 
     async def awaiting(
         self: object, /, topic: str, value: object, *, headers: object = None, **others: object
     ) -> object:
-        with _Send(topic, headers) as headers:
+        with _SendSpan(topic, headers) as headers:
             return await send(self, topic, value, headers=headers, **others)
 
     return functools.wraps(send)(awaiting if inspect.iscoroutinefunction(send) else blocking)

@@ -21,7 +21,7 @@ _TIMER = pytest.StashKey[object]()
 _REPORT = "kafka exploration"  # a property of the test, which pytest-xdist and --junitxml carry
 
 
-class _Existing(Kit):
+class _ExistingCluster(Kit):
     """The cluster of --klamm-bootstrap."""
 
     def __init__(self, servers: str) -> None:
@@ -114,7 +114,7 @@ class _Fixtures:
 def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[Kit]:
     if any(settings.values()):
         pytest.skip(f"cannot apply {', '.join(settings)} with --klamm-bootstrap")
-    kit = _Existing(servers)
+    kit = _ExistingCluster(servers)
     with Admin(kit.client_config()) as admin:
         if (count := len(admin.describe_cluster().nodes)) < nodes:
             pytest.skip(f"the test needs {nodes} nodes, but {servers} has {count}")
@@ -164,8 +164,9 @@ def _is_report(entry: object) -> bool:
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    reports = [one for one in terminalreporter.stats.get("passed", []) if "kafka" in getattr(one, "keywords", ())]
-    texts = [(one.nodeid, entry[1]) for one in reports for entry in one.user_properties if _is_report(entry)]
+    passed = terminalreporter.stats.get("passed", [])
+    reports = [report for report in passed if "kafka" in getattr(report, "keywords", ())]
+    texts = [(report.nodeid, entry[1]) for report in reports for entry in report.user_properties if _is_report(entry)]
     if texts:
         terminalreporter.section("Kafka exploration")
     for test, text in texts:

@@ -1,5 +1,7 @@
-/* klamm.Attempt. No call here blocks, so all keep the GIL, which also makes the object thread-safe. */
-#include "native.h"
+#include "attempt.h"
+
+#include "failure.h"
+#include "record.h"
 
 typedef struct {
   PyObject ob_base;
@@ -18,10 +20,13 @@ static PyObject* take_attempt(PyObject* Py_UNUSED(module), PyObject* address) {
   if (klamm_parallel_consumer_take(consumer, &taken, &error) != KLAMM_OK) return raise_error(error);
   if (taken == NULL) return Py_NewRef(Py_None);
   Attempt* self = PyObject_New(Attempt, attempt_type);
-  if (self != NULL)
-    *self = (Attempt){self->ob_base, taken, klamm_attempt_number(taken), false};
-  else
+  if (self == NULL) {
     klamm_attempt_free(taken);
+    return NULL;
+  }
+  self->open = taken;
+  self->number = klamm_attempt_number(taken);
+  self->was_abandoned = false;
   return (PyObject*)self;
 }
 
@@ -30,11 +35,14 @@ static void attempt_free(Attempt* self) {
   free_object(self);
 }
 
-static bool is_abandoned(Attempt* self) {
-  return self->was_abandoned = self->was_abandoned || klamm_attempt_is_abandoned(self->open);
+static void update_abandoned(Attempt* self) {
+  if (!self->was_abandoned) self->was_abandoned = klamm_attempt_is_abandoned(self->open);
 }
 
-static PyObject* attempt_is_abandoned(Attempt* self, void* Py_UNUSED(closure)) { return PyBool_FromLong(is_abandoned(self)); }
+static PyObject* attempt_is_abandoned(Attempt* self, void* Py_UNUSED(closure)) {
+  update_abandoned(self);
+  return PyBool_FromLong(self->was_abandoned);
+}
 
 static PyObject* attempt_may_start(Attempt* self, PyObject* Py_UNUSED(argument)) {
   return PyBool_FromLong(klamm_attempt_may_start(self->open));
@@ -53,7 +61,7 @@ static PyObject* attempt_end(Attempt* self, PyObject* arguments) {
   int verdict = -1;
   const char *type = NULL, *reason = NULL;
   if (!PyArg_ParseTuple(arguments, "|iyy", &verdict, &type, &reason)) return NULL;
-  is_abandoned(self); /* the library cannot tell afterwards */
+  update_abandoned(self); /* the library cannot tell afterwards */
   int32_t ends_run = 0;
   /* This fails only if the attempt has ended, or belongs to the parent process. */
   if (verdict >= 0) klamm_attempt_finish(self->open, verdict, type, reason, &ends_run, NULL);
@@ -64,7 +72,8 @@ static PyObject* attempt_end(Attempt* self, PyObject* arguments) {
 
 bool add_attempt(PyObject* module) {
   static PyMemberDef members[] = {
-      {"number", T_INT, offsetof(Attempt, number), READONLY, "1 for a record's first attempt, 2 for its first retry."}, {0}};
+      {"number", T_INT, offsetof(Attempt, number), READONLY, "1 for a record's first attempt, 2 for its first retry."},
+      {0}};
   static PyGetSetDef properties[] = {
       {"is_abandoned", (getter)attempt_is_abandoned, NULL, "Whether the handler's result will be ignored.", NULL}, {0}};
   static PyMethodDef methods[] = {{"_may_start", METHOD(attempt_may_start), METH_NOARGS, NULL},
@@ -77,7 +86,9 @@ bool add_attempt(PyObject* module) {
                                 {Py_tp_getset, properties},
                                 {Py_tp_methods, methods},
                                 {0}};
-  static PyType_Spec spec = {"klamm.Attempt", sizeof(Attempt), 0, INTERNAL_TYPE, slots};
+  static PyType_Spec spec = {
+      .name = "klamm.Attempt", .basicsize = sizeof(Attempt), .flags = INTERNAL_TYPE, .slots = slots};
   static PyMethodDef functions[] = {{"take_attempt", take_attempt, METH_O, NULL}, {0}};
-  return (attempt_type = add_type(module, &spec)) != NULL && PyModule_AddFunctions(module, functions) == 0;
+  attempt_type = add_type(module, &spec);
+  return attempt_type != NULL && PyModule_AddFunctions(module, functions) == 0;
 }

@@ -1,29 +1,10 @@
-/* Callbacks for the C library. Those of ctypes would swallow exceptions, such as the KeyboardInterrupt of Ctrl-C. */
+#include "callbacks.h"
+
 #include <pthread.h>
 #include <unistd.h>
 
-#include "native.h"
-
-PyObject* rows_of(const klamm_partitions_t* partitions) {
-  const size_t count = klamm_partitions_count(partitions);
-  PyObject* rows = PyList_New(0);
-  for (size_t i = 0; i < count && rows != NULL; i++) {
-    const klamm_partition_t* at = klamm_partitions_at(partitions, i);
-    PyObject* epoch = at->has_leader_epoch ? PyLong_FromLong(at->leader_epoch) : Py_NewRef(Py_None);
-    const Py_ssize_t size = (Py_ssize_t)klamm_partitions_metadata_size(partitions, i);
-    PyObject* metadata = PyUnicode_DecodeUTF8(at->metadata, size, "replace");
-    PyObject* row = Py_BuildValue("NiLNNL", text_of(at->topic), at->partition, (long long)at->offset, metadata, epoch,
-                                  (long long)at->timestamp);
-    if (row == NULL || PyList_Append(rows, row) < 0) Py_CLEAR(rows);
-    Py_XDECREF(row);
-  }
-  return rows;
-}
-
-static PyObject* rows_at(PyObject* Py_UNUSED(module), PyObject* address) {
-  const klamm_partitions_t* partitions = PyLong_AsVoidPtr(address);
-  return PyErr_Occurred() ? NULL : rows_of(partitions);
-}
+#include "failure.h"
+#include "partitions.h"
 
 typedef struct {
   const char* name;
@@ -82,9 +63,7 @@ LISTENER(on_partitions_assigned)
 LISTENER(on_partitions_lost)
 
 bool add_callbacks(PyObject* module) {
-  static PyMethodDef functions[] = {{"rows_at", rows_at, METH_O, NULL}, {0}};
-  return PyModule_AddFunctions(module, functions) == 0 && add_address(module, "on_done", on_done) &&
-         add_address(module, "on_token", on_token) &&
+  return add_address(module, "on_done", on_done) && add_address(module, "on_token", on_token) &&
          add_address(module, "on_partitions_revoked", on_partitions_revoked) &&
          add_address(module, "on_partitions_assigned", on_partitions_assigned) &&
          add_address(module, "on_partitions_lost", on_partitions_lost);

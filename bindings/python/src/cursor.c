@@ -1,5 +1,10 @@
-/* Hands a consumer's records to the application. _reader.py has the rule, and does whatever is not a plain step. */
-#include "native.h"
+#include "cursor.h"
+
+#include "failure.h"
+#include "mailbox.h"
+#include "partitions.h"
+#include "record.h"
+#include "system.h"
 
 typedef struct {
   PyObject ob_base;
@@ -61,9 +66,11 @@ static void cursor_free(Cursor* self) {
 static void put_back(klamm_consumer_t* consumer, klamm_records_t* records) {
   klamm_consumer_record_t row = {.struct_size = sizeof row}, previous = {0};
   klamm_records_rewind(records);
-  for (size_t count; klamm_records_read(records, &row, 1, &count, NULL) == KLAMM_OK && count > 0; previous = row) {
+  size_t count;
+  while (klamm_records_read(records, &row, 1, &count, NULL) == KLAMM_OK && count > 0) {
     if (row.topic != previous.topic || row.partition != previous.partition)
       klamm_consumer_seek(consumer, row.topic, row.partition, row.offset, NULL);
+    previous = row;
   }
 }
 
@@ -88,7 +95,9 @@ static bool take(Cursor* self, size_t limit) {
 
 static PyObject* cursor_take(Cursor* self, PyObject* number) {
   const size_t limit = PyLong_AsSize_t(number);
-  return !PyErr_Occurred() && take(self, limit) ? Py_NewRef(self->taken) : NULL;
+  if (PyErr_Occurred()) return NULL;
+  if (!take(self, limit)) return NULL;
+  return Py_NewRef(self->taken);
 }
 
 static PyObject* cursor_next_offsets(Cursor* self, PyObject* Py_UNUSED(argument)) {
@@ -148,8 +157,8 @@ static PyObject* iterator_next(Iterator* self) {
       record = self->decode == Py_None ? hand_out(cursor, PyTuple_GetItem(cursor->taken, 0))
                                        : hand_out_result(cursor, self->decode, &is_empty);
   }
-  for (is_empty = self->wait == Py_None; record == NULL && !is_empty && !PyErr_Occurred();)
-    record = hand_out_result(cursor, self->wait, &is_empty);
+  is_empty = self->wait == Py_None;
+  while (record == NULL && !is_empty && !PyErr_Occurred()) record = hand_out_result(cursor, self->wait, &is_empty);
   return record;
 }
 
@@ -179,14 +188,20 @@ bool add_cursor(PyObject* module) {
                                   {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, cursor_new}, {Py_tp_dealloc, cursor_free}, {Py_tp_members, members}, {Py_tp_methods, methods}, {0}};
-  static PyType_Spec cursor = {"klamm._native.Cursor", sizeof(Cursor), 0, FINAL_TYPE, slots};
+  static PyType_Spec cursor = {
+      .name = "klamm._native.Cursor", .basicsize = sizeof(Cursor), .flags = FINAL_TYPE, .slots = slots};
   static PyType_Slot iterator_slots[] = {{Py_tp_dealloc, iterator_free},
                                          {Py_tp_traverse, iterator_traverse},
                                          {Py_tp_iter, PyObject_SelfIter},
                                          {Py_tp_iternext, iterator_next},
                                          {0}};
-  static PyType_Spec iterator = {"klamm._native._Iterator", sizeof(Iterator), 0, INTERNAL_TYPE | Py_TPFLAGS_HAVE_GC,
-                                 iterator_slots};
-  return (no_records = PyTuple_New(0)) != NULL && add_type(module, &cursor) != NULL &&
-         (iterator_type = add_type(module, &iterator)) != NULL;
+  static PyType_Spec iterator = {.name = "klamm._native._Iterator",
+                                 .basicsize = sizeof(Iterator),
+                                 .flags = INTERNAL_TYPE | Py_TPFLAGS_HAVE_GC,
+                                 .slots = iterator_slots};
+  no_records = PyTuple_New(0);
+  if (no_records == NULL) return false;
+  if (add_type(module, &cursor) == NULL) return false;
+  iterator_type = add_type(module, &iterator);
+  return iterator_type != NULL;
 }

@@ -1,9 +1,12 @@
-/* Carries log lines and delivery reports from a client's I/O thread, which never takes the GIL, to Python. */
+#include "mailbox.h"
+
 #include <pthread.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
-#include "native.h"
+#include "failure.h"
+#include "metadata.h"
+#include "system.h"
 
 enum {
   MAX_LINES = 1000,     /* an idle application must not collect lines without limit */
@@ -23,7 +26,7 @@ typedef struct {
 typedef struct {
   PyObject* observer;
   void* user; /* what the record would have without an observer */
-} Observed;
+} ObservedRecord;
 
 typedef enum { LOG_LINE, FOR_RECEIVER, FOR_OBSERVER, FAILED_RECORDS } MessageKind;
 
@@ -88,9 +91,6 @@ static struct {
   PyObject *object, *module;
   PyCFunction function;
 } get_running_loop;
-unsigned forks;
-
-static void count_fork(void) { forks++; }
 
 /* ---- Any thread, without the GIL ---- */
 
@@ -149,7 +149,7 @@ static bool post_failed_record(Mail* mail, Py_ssize_t sender, const klamm_error_
 
 /* Posts a separate report for the observer. Returns the record's own `user`. */
 static void* report_to_observer(Mailbox* self, const klamm_delivery_t* delivery) {
-  Observed* observed = (Observed*)((char*)delivery->user - USER_IS_OBSERVED);
+  ObservedRecord* observed = (ObservedRecord*)((char*)delivery->user - USER_IS_OBSERVED);
   void* user = observed->user;
   struct timespec now;
   clock_gettime(CLOCK_REALTIME, &now);
@@ -178,12 +178,16 @@ static bool post_delivery(Mail* mail, void* user, const klamm_delivery_t* delive
 
 static void on_delivery(const klamm_delivery_t* delivery, void* mailbox) {
   Mailbox* self = mailbox;
-  void* user = kind_of(delivery->user) == USER_IS_OBSERVED ? report_to_observer(self, delivery) : delivery->user;
+  void* user = delivery->user;
+  if (kind_of(user) == USER_IS_OBSERVED) user = report_to_observer(self, delivery);
   if (kind_of(user) == USER_IS_SENDER && delivery->error == NULL) return;
   pthread_mutex_lock(&self->mutex);
-  if (!post_delivery(&self->posted, user, delivery) && self->posted.failed.count++ == 0)
-    self->posted.failed.first =
-        delivery->error != NULL ? copy_failure(delivery->error) : (Failure){.code = KLAMM_OUT_OF_MEMORY};
+  if (!post_delivery(&self->posted, user, delivery)) {
+    FailedRecords* failed = &self->posted.failed;
+    if (failed->count == 0)
+      failed->first = delivery->error != NULL ? copy_failure(delivery->error) : (Failure){.code = KLAMM_OUT_OF_MEMORY};
+    failed->count++;
+  }
   signal_and_unlock(self);
 }
 
@@ -191,7 +195,8 @@ static void on_log(int32_t level, const char* text, void* mailbox) {
   Mailbox* self = mailbox;
   if (self->forks != forks) return;
   pthread_mutex_lock(&self->mutex);
-  if (++self->posted.lines == MAX_LINES) text = "dropping further log lines until the client is used again";
+  self->posted.lines++;
+  if (self->posted.lines == MAX_LINES) text = "dropping further log lines until the client is used again";
   if (self->posted.lines <= MAX_LINES) post(&self->posted, &(Message){.kind = LOG_LINE, .number = level}, text);
   signal_and_unlock(self);
 }
@@ -204,7 +209,8 @@ static bool discard(PyObject* result) {
 }
 
 static void release_receiver(Mailbox* self, Receiver* receiver) {
-  if (--receiver->records > 0) return;
+  receiver->records--;
+  if (receiver->records > 0) return;
   if (self->last_receiver == receiver) self->last_receiver = NULL;
   Py_DECREF(receiver->target);
   Py_DECREF(receiver->sender);
@@ -237,25 +243,42 @@ static PyObject* metadata_of(Mailbox* self, const Message* report) {
 static bool run_observer(const Message* report) {
   PyObject* error = report->failure.code != KLAMM_OK ? exception_of(report->failure) : Py_NewRef(Py_None);
   free((char*)report->failure.message);
-  const bool ok =
-      error != NULL && discard(PyObject_CallFunction(report->observer, "iLLO", report->number,
-                                                     (long long)report->offset, (long long)report->timestamp, error));
+  bool ok = false;
+  if (error != NULL) {
+    ok = discard(PyObject_CallFunction(report->observer, "iLLO", report->number, (long long)report->offset,
+                                       (long long)report->timestamp, error));
+  }
   Py_XDECREF(error);
   Py_DECREF(report->observer);
   return ok;
+}
+
+/* Leaves the report's failure to flush(). Takes over its message. */
+static void keep_failure(FailedRecords* failed, const Message* report) {
+  if (failed->count == 0) {
+    failed->sender = Py_NewRef(report->receiver->sender);
+    failed->first = report->failure;
+  } else {
+    free((char*)report->failure.message);
+  }
+  failed->count++;
 }
 
 /* Takes over the reference to the metadata. */
 static bool run_receiver(Mailbox* self, const Message* report, PyObject* metadata) {
   Receiver* receiver = report->receiver;
   PyObject* error = report->failure.code != KLAMM_OK ? exception_of(report->failure) : Py_NewRef(Py_None);
-  if (error == NULL && self->taken.failed.count++ == 0) /* after Ctrl-C, flush() reports it instead */
-    self->taken.failed = (FailedRecords){.sender = Py_NewRef(receiver->sender), .count = 1, .first = report->failure};
-  else if (report->failure.message != NULL)
-    free((char*)report->failure.message);
-  const bool ok = error != NULL &&
-                  (PyCallable_Check(receiver->target) ? run_callback : resolve_future)(self, receiver, metadata, error);
-  Py_XDECREF(error);
+  bool ok = false;
+  if (error == NULL) { /* after Ctrl-C */
+    keep_failure(&self->taken.failed, report);
+  } else {
+    if (report->failure.message != NULL) free((char*)report->failure.message);
+    if (PyCallable_Check(receiver->target))
+      ok = run_callback(self, receiver, metadata, error);
+    else
+      ok = resolve_future(self, receiver, metadata, error);
+    Py_DECREF(error);
+  }
   Py_DECREF(metadata);
   release_receiver(self, receiver);
   return ok;
@@ -314,8 +337,11 @@ static bool dispatch(Mailbox* self, unsigned long thread) {
   bool ok = dispatch_taken(self); /* what an exception has left */
   if (ok && self->has_mail && self->forks == forks) {
     char byte;
-    Mail spare = {self->taken.bytes, .capacity = self->taken.capacity};
-    if (spare.capacity > MAX_BACKLOG) free(spare.bytes), spare = (Mail){0};
+    Mail spare = {.bytes = self->taken.bytes, .capacity = self->taken.capacity};
+    if (spare.capacity > MAX_BACKLOG) {
+      free(spare.bytes);
+      spare = (Mail){0};
+    }
     pthread_mutex_lock(&self->mutex);
     self->taken = self->posted;
     self->posted = spare;
@@ -378,8 +404,14 @@ static void* new_user(Mailbox* self, PyObject* sender, PyObject* target) {
 int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sender, PyObject* receiver,
                  PyObject* observer) {
   if (self->producer == NULL) return 0;
-  Observed* observed = NULL;
-  if (observer != NULL && (observed = malloc(sizeof *observed)) == NULL) return PyErr_NoMemory(), -1;
+  ObservedRecord* observed = NULL;
+  if (observer != NULL) {
+    observed = malloc(sizeof *observed);
+    if (observed == NULL) {
+      PyErr_NoMemory();
+      return -1;
+    }
+  }
   void* user = new_user(self, sender, receiver);
   if (user == NULL) {
     free(observed);
@@ -388,7 +420,7 @@ int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sende
   }
   record->user = user;
   if (observed != NULL) {
-    *observed = (Observed){.observer = Py_NewRef(observer), .user = user};
+    *observed = (ObservedRecord){.observer = Py_NewRef(observer), .user = user};
     record->user = (char*)observed + USER_IS_OBSERVED;
   }
   klamm_error_t* error = NULL;
@@ -397,7 +429,10 @@ int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sende
   if (kind_of(user) == USER_IS_RECEIVER) release_receiver(self, user);
   Py_XDECREF(observer);
   free(observed);
-  if (code != KLAMM_WOULD_BLOCK) return raise_error(error), -1;
+  if (code != KLAMM_WOULD_BLOCK) {
+    raise_error(error);
+    return -1;
+  }
   klamm_error_free(error);
   return 0;
 }
@@ -456,10 +491,6 @@ static PyObject* mailbox_detach(Mailbox* self, PyObject* Py_UNUSED(argument)) {
   return Py_NewRef(Py_None);
 }
 
-static PyObject* fork_count(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(argument)) {
-  return PyLong_FromUnsignedLong(forks);
-}
-
 static bool find_get_running_loop(void) {
   PyObject* asyncio = PyImport_ImportModule("asyncio");
   PyObject* found = asyncio != NULL ? PyObject_GetAttrString(asyncio, "_get_running_loop") : NULL;
@@ -483,13 +514,16 @@ bool add_mailbox(PyObject* module) {
   static PyMemberDef members[] = {{"rounds", T_ULONGLONG, offsetof(Mailbox, rounds), READONLY, NULL}, {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
-  static PyType_Spec mailbox = {"klamm._native.Mailbox", sizeof(Mailbox), 0, FINAL_TYPE, slots};
-  static PyMethodDef functions[] = {{"fork_count", fork_count, METH_NOARGS, NULL}, {0}};
-  /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */
-  if (pthread_atfork(NULL, NULL, count_fork) != 0) return PyErr_NoMemory() != NULL;
-  return find_get_running_loop() && (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
-         (get_ident = PyUnicode_InternFromString("get_ident")) != NULL &&
-         (threading = PyImport_ImportModule("threading")) != NULL &&
-         (mailbox_type = add_type(module, &mailbox)) != NULL && PyModule_AddFunctions(module, functions) == 0 &&
-         add_address(module, "on_delivery", on_delivery) && add_address(module, "on_log", on_log);
+  static PyType_Spec mailbox = {
+      .name = "klamm._native.Mailbox", .basicsize = sizeof(Mailbox), .flags = FINAL_TYPE, .slots = slots};
+  if (!find_get_running_loop()) return false;
+  set_result = PyUnicode_InternFromString("set_result");
+  if (set_result == NULL) return false;
+  get_ident = PyUnicode_InternFromString("get_ident");
+  if (get_ident == NULL) return false;
+  threading = PyImport_ImportModule("threading");
+  if (threading == NULL) return false;
+  mailbox_type = add_type(module, &mailbox);
+  if (mailbox_type == NULL) return false;
+  return add_address(module, "on_delivery", on_delivery) && add_address(module, "on_log", on_log);
 }

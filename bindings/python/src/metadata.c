@@ -1,5 +1,4 @@
-/* klamm.RecordMetadata. */
-#include "native.h"
+#include "metadata.h"
 
 typedef struct {
   PyObject ob_base;
@@ -12,7 +11,11 @@ static PyTypeObject* metadata_type;
 
 PyObject* new_metadata(PyObject* topic, int partition, long long offset, long long timestamp) {
   Metadata* self = PyObject_New(Metadata, metadata_type);
-  if (self != NULL) *self = (Metadata){self->ob_base, Py_NewRef(topic), offset, timestamp, partition};
+  if (self == NULL) return NULL;
+  self->topic = Py_NewRef(topic);
+  self->offset = offset;
+  self->timestamp = timestamp;
+  self->partition = partition;
   return (PyObject*)self;
 }
 
@@ -63,6 +66,8 @@ bool add_metadata(PyObject* module) {
       {Py_tp_members, members},
       {Py_tp_methods, methods},
       {0}};
-  static PyType_Spec spec = {"klamm.RecordMetadata", sizeof(Metadata), 0, FINAL_TYPE, slots};
-  return (metadata_type = add_type(module, &spec)) != NULL;
+  static PyType_Spec spec = {
+      .name = "klamm.RecordMetadata", .basicsize = sizeof(Metadata), .flags = FINAL_TYPE, .slots = slots};
+  metadata_type = add_type(module, &spec);
+  return metadata_type != NULL;
 }

@@ -1,5 +1,6 @@
-/* Frees an object of the C library. A __del__ method would swallow a KeyboardInterrupt that arrives while it runs. */
-#include "native.h"
+#include "owner.h"
+
+#include "system.h"
 
 typedef struct {
   PyObject ob_base;
@@ -15,8 +16,12 @@ static PyObject* owner_new(PyTypeObject* type, PyObject* arguments, PyObject* Py
   PyObject* keep;
   if (!PyArg_ParseTuple(arguments, "kO", &release, &keep)) return NULL;
   Owner* self = PyObject_New(Owner, type);
-  if (self != NULL)
-    *self = (Owner){self->ob_base, NULL, &self->object, (void (*)(void*))release, Py_NewRef(keep), forks};
+  if (self == NULL) return NULL;
+  self->object = NULL;
+  self->slot = &self->object;
+  self->release = (void (*)(void*))release;
+  self->keep = Py_NewRef(keep);
+  self->forks = forks;
   return (PyObject*)self;
 }
 
@@ -33,6 +38,7 @@ static void owner_free(Owner* self) {
 bool add_owner(PyObject* module) {
   static PyMemberDef members[] = {{"slot", T_ULONG, offsetof(Owner, slot), READONLY, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_new, owner_new}, {Py_tp_dealloc, owner_free}, {Py_tp_members, members}, {0}};
-  static PyType_Spec spec = {"klamm._native.Owner", sizeof(Owner), 0, FINAL_TYPE, slots};
+  static PyType_Spec spec = {
+      .name = "klamm._native.Owner", .basicsize = sizeof(Owner), .flags = FINAL_TYPE, .slots = slots};
   return add_type(module, &spec) != NULL;
 }

@@ -1,5 +1,6 @@
-/* klamm.ConsumerRecord. It owns copies of its bytes, so keeping a record does not pin a fetch response. */
-#include "native.h"
+#include "record.h"
+
+#include "failure.h"
 
 typedef struct {
   PyObject ob_base;
@@ -29,7 +30,8 @@ PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic) {
   if (PyObject_Init((PyObject*)self, record_type) == NULL) return NULL;
   self->topic = Py_NewRef(topic);
   self->value = bytes_or_none(row->value, row->value_size);
-  self->key = self->headers = NULL;
+  self->key = NULL;
+  self->headers = NULL;
   self->headers_size = (int)row->headers_size;
   self->key_size = row->key != NULL ? (int)row->key_size : -1;
   if (row->header_count > 0) memcpy(self->bytes, row->headers, row->headers_size);
@@ -56,7 +58,11 @@ PyObject* new_records(klamm_records_t* records, PyObject** topic) {
   for (Py_ssize_t i = 0; i < total && tuple != NULL; i++) {
     if (i % CHUNK == 0) klamm_records_read(records, rows, CHUNK, &count, NULL);
     const klamm_consumer_record_t* row = &rows[i % CHUNK];
-    const bool has_topic = row->topic == name || cache_text(topic, name = row->topic);
+    bool has_topic = true;
+    if (row->topic != name) {
+      name = row->topic;
+      has_topic = cache_text(topic, name);
+    }
     PyObject* record = has_topic ? new_record(row, *topic) : NULL;
     if (record == NULL || PyTuple_SetItem(tuple, i, record) < 0) Py_CLEAR(tuple);
   }
@@ -122,7 +128,8 @@ static PyObject* record_new(PyTypeObject* Py_UNUSED(type), PyObject* arguments, 
   fields.timestamp_type = (signed char)timestamp_type;
   if (epoch != Py_None && !PyArg_Parse(epoch, "i", &fields.leader_epoch)) return NULL;
   if (deliveries != Py_None && !PyArg_Parse(deliveries, "h", &fields.delivery_count)) return NULL;
-  if ((fields.headers = headers != NULL ? PySequence_Tuple(headers) : PyTuple_New(0)) == NULL) return NULL;
+  fields.headers = headers != NULL ? PySequence_Tuple(headers) : PyTuple_New(0);
+  if (fields.headers == NULL) return NULL;
   PyObject* self = new_tracked(&fields);
   Py_DECREF(fields.headers);
   return self;
@@ -190,7 +197,7 @@ static PyObject* record_epoch(Record* self, void* Py_UNUSED(closure)) {
 }
 
 static PyObject* record_timestamp_type(Record* self, void* Py_UNUSED(closure)) {
-  PyObject* types = PyImport_ImportModule("klamm._types"); /* not earlier, because it imports this module */
+  PyObject* types = PyImport_ImportModule("klamm._types");
   PyObject* member = types != NULL ? PyObject_CallMethod(types, "TimestampType", "i", self->timestamp_type) : NULL;
   Py_XDECREF(types);
   return member;
@@ -260,12 +267,20 @@ bool add_record(PyObject* module) {
       {Py_tp_getset, properties},
       {Py_tp_methods, methods},
       {0}};
-  static PyType_Spec spec = {"klamm.ConsumerRecord", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_BASETYPE, slots};
+  static PyType_Spec spec = {.name = "klamm.ConsumerRecord",
+                             .basicsize = sizeof(Record),
+                             .flags = FINAL_TYPE | Py_TPFLAGS_BASETYPE,
+                             .slots = slots};
   static PyType_Slot tracked_slots[] = {{Py_tp_dealloc, tracked_free}, {Py_tp_traverse, tracked_traverse}, {0}};
-  static PyType_Spec tracked = {"klamm.ConsumerRecord", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_HAVE_GC,
-                                tracked_slots};
+  static PyType_Spec tracked = {.name = "klamm.ConsumerRecord",
+                                .basicsize = sizeof(Record),
+                                .flags = FINAL_TYPE | Py_TPFLAGS_HAVE_GC,
+                                .slots = tracked_slots};
   static PyMethodDef functions[] = {
       {"records_at", records_at, METH_O, NULL}, {"acknowledge", acknowledge, METH_VARARGS, NULL}, {0}};
-  return PyModule_AddFunctions(module, functions) == 0 && (record_type = add_type(module, &spec)) != NULL &&
-         (tracked_type = (PyTypeObject*)PyType_FromSpecWithBases(&tracked, (PyObject*)record_type)) != NULL;
+  record_type = add_type(module, &spec);
+  if (record_type == NULL) return false;
+  tracked_type = (PyTypeObject*)PyType_FromSpecWithBases(&tracked, (PyObject*)record_type);
+  if (tracked_type == NULL) return false;
+  return PyModule_AddFunctions(module, functions) == 0;
 }

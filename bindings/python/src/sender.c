@@ -1,5 +1,6 @@
-/* Converts the arguments of send(). */
-#include "native.h"
+#include "sender.h"
+
+#include "mailbox.h"
 
 enum { TOPIC, VALUE, KEY, HEADERS, PARTITION, TIMESTAMP, RECEIVER, ARGUMENTS };
 static const char* const names[ARGUMENTS] = {"topic",     "value",     "key",        "headers",
@@ -10,7 +11,7 @@ static PyObject* interned[ARGUMENTS];
 typedef struct {
   klamm_producer_record_t record;
   PyObject* temporaries; /* a list, or NULL */
-} Outgoing;
+} OutgoingRecord;
 
 /* Headers with an observer of their record's result. Tracing passes them through every form of send(). */
 typedef struct {
@@ -28,7 +29,7 @@ static bool wrong_type(const char* name, const char* expected, PyObject* given) 
 }
 
 /* Takes over a new reference, which may be NULL. Returns a borrowed one. */
-static PyObject* keep(Outgoing* out, PyObject* object) {
+static PyObject* keep(OutgoingRecord* out, PyObject* object) {
   if (object == NULL) return NULL;
   if (out->temporaries == NULL) out->temporaries = PyList_New(0);
   const bool ok = out->temporaries != NULL && PyList_Append(out->temporaries, object) == 0;
@@ -38,17 +39,22 @@ static PyObject* keep(Outgoing* out, PyObject* object) {
 
 static bool read_text(const char* name, PyObject* given, const char** text, size_t* size) {
   if (!PyUnicode_CheckExact(given) && !PyUnicode_Check(given)) return wrong_type(name, "str", given);
-  return (*text = PyUnicode_AsUTF8AndSize(given, (Py_ssize_t*)size)) != NULL;
+  *text = PyUnicode_AsUTF8AndSize(given, (Py_ssize_t*)size);
+  return *text != NULL;
 }
 
-static bool read_bytes(Outgoing* out, const char* name, PyObject* given, const void** data, size_t* size) {
+static bool read_bytes(OutgoingRecord* out, const char* name, PyObject* given, const void** data, size_t* size) {
   if (given == Py_None) return true;
   if (!PyBytes_CheckExact(given)) {
-    if (PyUnicode_Check(given)) return (*data = PyUnicode_AsUTF8AndSize(given, (Py_ssize_t*)size)) != NULL;
+    if (PyUnicode_Check(given)) {
+      *data = PyUnicode_AsUTF8AndSize(given, (Py_ssize_t*)size);
+      return *data != NULL;
+    }
     /* Other buffers, such as NumPy's integers, would become bytes that nobody expects. */
     if (!PyBytes_Check(given) && !PyByteArray_Check(given) && !PyMemoryView_Check(given))
       return wrong_type(name, "bytes, str or None", given);
-    if ((given = keep(out, PyBytes_FromObject(given))) == NULL) return false;
+    given = keep(out, PyBytes_FromObject(given));
+    if (given == NULL) return false;
   }
   *data = PyBytes_AsString(given);
   *size = (size_t)Py_SIZE(given);
@@ -67,21 +73,30 @@ static bool read_number(const char* name, PyObject* given, long long largest, in
 }
 
 /* Copies the pairs into tuples, which no other code can change. An iterator would be empty in a second attempt. */
-static bool read_headers(Outgoing* out, PyObject* given) {
+static bool read_headers(OutgoingRecord* out, PyObject* given) {
   if (given == Py_None) return true;
   if (!PyList_Check(given) && !PyTuple_Check(given)) {
     if (!PyDict_Check(given) && !PyObject_HasAttrString(given, "items"))
       return wrong_type("headers", "a mapping or a list of pairs", given);
-    if ((given = keep(out, PyMapping_Items(given))) == NULL) return false;
+    given = keep(out, PyMapping_Items(given));
+    if (given == NULL) return false;
   }
   PyObject* pairs = keep(out, PySequence_Tuple(given));
   if (pairs == NULL) return false;
   out->record.header_count = (size_t)PyTuple_Size(pairs);
-  klamm_header_t* header = PyMem_Calloc(out->record.header_count, sizeof *header);
-  if ((out->record.headers = header) == NULL) return PyErr_NoMemory() != NULL;
-  for (Py_ssize_t i = 0; i < PyTuple_Size(pairs); i++, header++) {
+  klamm_header_t* headers = PyMem_Calloc(out->record.header_count, sizeof *headers);
+  if (headers == NULL) {
+    PyErr_NoMemory();
+    return false;
+  }
+  out->record.headers = headers;
+  for (Py_ssize_t i = 0; i < PyTuple_Size(pairs); i++) {
+    klamm_header_t* header = &headers[i];
     PyObject* pair = PyTuple_GetItem(pairs, i);
-    if (PyList_Check(pair) && (pair = keep(out, PyList_AsTuple(pair))) == NULL) return false;
+    if (PyList_Check(pair)) {
+      pair = keep(out, PyList_AsTuple(pair));
+      if (pair == NULL) return false;
+    }
     if (!PyTuple_Check(pair) || PyTuple_Size(pair) != 2)
       return wrong_type("each of headers", "a (name, value) pair", pair);
     if (!read_text("a name in headers", PyTuple_GetItem(pair, 0), &header->key, &header->key_size) ||
@@ -91,12 +106,15 @@ static bool read_headers(Outgoing* out, PyObject* given) {
   return true;
 }
 
-static bool read_record(Outgoing* out, PyObject* const* given, PyObject* headers) {
+static bool read_record(OutgoingRecord* out, PyObject* const* given, PyObject* headers) {
   klamm_producer_record_t* record = &out->record;
   size_t size;
   int64_t partition = 0;
   if (!read_text("topic", given[TOPIC], &record->topic, &size)) return false;
-  if (strlen(record->topic) != size) return PyErr_Format(PyExc_ValueError, "topic must not contain NUL") != NULL;
+  if (strlen(record->topic) != size) {
+    PyErr_SetString(PyExc_ValueError, "topic must not contain NUL");
+    return false;
+  }
   if (!read_number("partition", given[PARTITION], INT32_MAX, &record->has_partition, &partition)) return false;
   record->partition = (int32_t)partition;
   return read_bytes(out, "value", given[VALUE], &record->value, &record->value_size) &&
@@ -108,13 +126,14 @@ static bool read_record(Outgoing* out, PyObject* const* given, PyObject* headers
 static int send_through(PyObject* mailbox, PyObject* sender, PyObject* const* given) {
   if (mailbox == NULL || Py_TYPE(mailbox) != mailbox_type) return 0;
   Py_INCREF(mailbox); /* a callback may replace it */
-  Outgoing out = {.record.struct_size = sizeof out.record};
+  OutgoingRecord out = {.record.struct_size = sizeof out.record};
   ObservedHeaders* observed =
       Py_TYPE(given[HEADERS]) == observed_headers_type ? (ObservedHeaders*)given[HEADERS] : NULL;
   PyObject* headers = observed != NULL ? observed->headers : given[HEADERS];
   PyObject* observer = observed != NULL ? observed->observer : NULL;
   sender = sender != NULL ? Py_NewRef(sender) : mailbox_current_sender((Mailbox*)mailbox);
-  int result = sender != NULL && read_record(&out, given, headers) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
+  int result = -1;
+  if (sender != NULL && read_record(&out, given, headers)) result = mailbox_prepare_send((Mailbox*)mailbox);
   if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, sender, given[RECEIVER], observer);
   if (observed != NULL) observed->is_queued = result > 0;
   if (out.record.headers != NULL) PyMem_Free((void*)out.record.headers);
@@ -152,7 +171,8 @@ static int index_of(PyObject* keyword) {
 }
 
 static PyObject* sender_send(Sender* self, PyObject* const* arguments, Py_ssize_t count, PyObject* keywords) {
-  PyObject* given[ARGUMENTS] = {NULL, NULL, Py_None, Py_None, Py_None, Py_None, Py_None};
+  PyObject* given[ARGUMENTS] = {
+      [KEY] = Py_None, [HEADERS] = Py_None, [PARTITION] = Py_None, [TIMESTAMP] = Py_None, [RECEIVER] = Py_None};
   if (count > KEY) return PyErr_Format(PyExc_TypeError, "send() takes only topic and value by position");
   for (Py_ssize_t i = 0; i < count; i++) given[i] = arguments[i];
   for (Py_ssize_t i = 0; keywords != NULL && i < Py_SIZE(keywords); i++) {
@@ -162,10 +182,12 @@ static PyObject* sender_send(Sender* self, PyObject* const* arguments, Py_ssize_
     if (index < count) return PyErr_Format(PyExc_TypeError, "send() got multiple values for argument %R", keyword);
     given[index] = arguments[count + i];
   }
-  if (given[TOPIC] == NULL || given[VALUE] == NULL)
-    return PyErr_Format(PyExc_TypeError, "send() is missing the argument '%s'", names[given[TOPIC] != NULL]);
-  if (given[RECEIVER] != Py_None && !PyCallable_Check(given[RECEIVER]))
-    return wrong_type("on_delivery", "callable or None", given[RECEIVER]), NULL;
+  if (given[TOPIC] == NULL) return PyErr_Format(PyExc_TypeError, "send() is missing the argument 'topic'");
+  if (given[VALUE] == NULL) return PyErr_Format(PyExc_TypeError, "send() is missing the argument 'value'");
+  if (given[RECEIVER] != Py_None && !PyCallable_Check(given[RECEIVER])) {
+    wrong_type("on_delivery", "callable or None", given[RECEIVER]);
+    return NULL;
+  }
   const int result = send_through(self->mailbox, NULL, given);
   if (result != 0) return result < 0 ? NULL : Py_NewRef(Py_None);
   return PyObject_CallMethod((PyObject*)self, "_send", "OOOOOOO", given[TOPIC], given[VALUE], given[KEY],
@@ -181,7 +203,10 @@ static PyObject* observed_headers_new(PyTypeObject* type, PyObject* arguments, P
   PyObject *headers, *observer;
   if (!PyArg_ParseTuple(arguments, "OO", &headers, &observer)) return NULL;
   ObservedHeaders* self = PyObject_New(ObservedHeaders, type);
-  if (self != NULL) *self = (ObservedHeaders){self->ob_base, Py_NewRef(headers), Py_NewRef(observer), false};
+  if (self == NULL) return NULL;
+  self->headers = Py_NewRef(headers);
+  self->observer = Py_NewRef(observer);
+  self->is_queued = false;
   return (PyObject*)self;
 }
 
@@ -197,8 +222,12 @@ static bool add_observed_headers(PyObject* module) {
                                   {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, observed_headers_new}, {Py_tp_dealloc, observed_headers_free}, {Py_tp_members, members}, {0}};
-  static PyType_Spec spec = {"klamm._native.ObservedHeaders", sizeof(ObservedHeaders), 0, FINAL_TYPE, slots};
-  return (observed_headers_type = add_type(module, &spec)) != NULL;
+  static PyType_Spec spec = {.name = "klamm._native.ObservedHeaders",
+                             .basicsize = sizeof(ObservedHeaders),
+                             .flags = FINAL_TYPE,
+                             .slots = slots};
+  observed_headers_type = add_type(module, &spec);
+  return observed_headers_type != NULL;
 }
 
 bool add_sender(PyObject* module) {
@@ -216,11 +245,14 @@ bool add_sender(PyObject* module) {
                                   {0}};
   static PyMemberDef members[] = {{"_mailbox", T_OBJECT_EX, offsetof(Sender, mailbox), 0, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_dealloc, sender_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
-  static PyType_Spec spec = {"klamm._native.Sender", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE,
-                             slots};
+  static PyType_Spec spec = {.name = "klamm._native.Sender",
+                             .basicsize = sizeof(Sender),
+                             .flags = Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE,
+                             .slots = slots};
   static PyMethodDef functions[] = {{"try_send", METHOD(try_send), METH_FASTCALL, NULL}, {0}};
   for (int i = 0; i < ARGUMENTS; i++) {
-    if ((interned[i] = PyUnicode_InternFromString(names[i])) == NULL) return false;
+    interned[i] = PyUnicode_InternFromString(names[i]);
+    if (interned[i] == NULL) return false;
   }
   return add_observed_headers(module) && add_type(module, &spec) != NULL &&
          PyModule_AddFunctions(module, functions) == 0;

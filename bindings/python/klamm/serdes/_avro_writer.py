@@ -91,7 +91,11 @@ def _scalar(node: Node, encode: Write) -> Write:
     kind, logical = str(node["type"]), logical_class(node)
     classes = _PRIMITIVES[{"enum": "string", "fixed": "bytes"}.get(kind, kind)]
     usual, name = classes[0], node["logicalType"] if logical else node.get("name", kind)
-    allowed = RANGES[kind] if usual is int else frozenset(node["symbols"]) if kind == "enum" else None
+    allowed: range | frozenset[str] | None = None
+    if usual is int:
+        allowed = RANGES[kind]
+    elif kind == "enum":
+        allowed = frozenset(node["symbols"])
     size = node["size"] if kind == "fixed" else None
 
     def write(value: Any) -> bytes:
@@ -156,9 +160,10 @@ def _array(node: Node, item: Write) -> Write:
             if kind in PACKED:
                 return _packed_array(kind, value)
             if usual is not int or (min(value) in RANGES[kind] and max(value) in RANGES[kind]):
-                schemaless_writer(out := io.BytesIO(), {"type": "array", "items": kind}, list(value))
+                out = io.BytesIO()
+                schemaless_writer(out, {"type": "array", "items": kind}, list(value))
                 return out.getvalue()
-        return block([item(one) for one in value])
+        return block([item(element) for element in value])
 
     return write
 

@@ -100,7 +100,8 @@ class SchemaSerializer(Serializer[Any]):
 
     def __init__(self, registry: SchemaRegistry, schema: Schema | None, name: str, config: Config | None) -> None:
         self._registry, self._schema, self._name = instance("registry", registry, SchemaRegistry), schema, name
-        self._settings = settings = read_settings(config or {}, type(self).__name__, registry._settings)
+        settings = read_settings(config or {}, type(self).__name__, registry._settings)
+        self._settings = settings
         self._uses_own = not settings["use.latest.version"] and settings["use.schema.id"] < 0
         self._registers = self._uses_own and settings["auto.register.schemas"] is not False
         if self._uses_own and schema is None:
@@ -184,7 +185,8 @@ class SchemaSerializer(Serializer[Any]):
 
     def _choose_own(self, call: Call, subject: str) -> RegisteredSchema:
         own = self._own_schema(call)
-        chosen = stored = call.find(subject, own, self._settings["normalize.schemas"], self._registers)
+        chosen = call.find(subject, own, self._settings["normalize.schemas"], self._registers)
+        stored = chosen
         if chosen._rules is None:
             with contextlib.suppress(SchemaRegistryError, RegistryAccessError):  # a writer may lack the right to read
                 stored = call.by_id(chosen.id, subject)

@@ -148,7 +148,7 @@ class Connection:
         retries, wait = self._settings["max.retries"], self._settings["retries.wait.ms"]
         while True:
             try:
-                return self._ask_each(path, text, parse, deadline)
+                return self._request_from_any(path, text, parse, deadline)
             except RegistryUnavailableError:
                 wait = min(wait, self._settings["retries.max.wait.ms"])
                 pause = wait / 1000 * random.SystemRandom().uniform(0.8, 1)
@@ -157,15 +157,18 @@ class Connection:
             time.sleep(pause)
             retries, wait = retries - 1, 2 * wait
 
-    def _ask_each(self, path: str, body: str | None, parse: Callable[[Any], T], deadline: float) -> T:
+    def _request_from_any(self, path: str, body: str | None, parse: Callable[[Any], T], deadline: float) -> T:
         failures: list[KafkaError] = []
         first, count = self._preferred, len(self._servers)
         for tried in range(count):
-            self._preferred = index = (first + tried) % count
+            index = (first + tried) % count
+            self._preferred = index
             url, headers = self._servers[index]
             now = monotonic()
             try:  # a silent server must leave time for the others
-                status, content = self._ask(url + path, headers, body, now + (deadline - now) / (count - tried))
+                status, content = self._request_from(
+                    url + path, headers, body, now + (deadline - now) / (count - tried)
+                )
                 if status // 100 != 2:
                     raise self._refusal(url, status, content)
                 with contextlib.suppress(*_MALFORMED):
@@ -176,7 +179,7 @@ class Connection:
         self._preferred = first
         raise max(failures, key=lambda error: error.retriable)
 
-    def _ask(self, url: str, headers: dict[str, str], body: str | None, deadline: float) -> tuple[int, Any]:
+    def _request_from(self, url: str, headers: dict[str, str], body: str | None, deadline: float) -> tuple[int, Any]:
         if not self._uses_oauth:
             return self._exchange(url, headers, body, deadline)
         token, renew_at = self._token

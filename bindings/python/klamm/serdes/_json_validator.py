@@ -53,7 +53,7 @@ def _checked_levels(value: Any, limit: int) -> int:
     """Returns how deep the arrays and objects nest. Raises ValueError beyond the limit."""
     values = [value]
     for levels in range(limit + 1):
-        containers = [one.values() if type(one) is dict else one for one in values if type(one) in (dict, list)]
+        containers = [item.values() if type(item) is dict else item for item in values if type(item) in (dict, list)]
         if not containers:
             return levels
         values = [item for container in containers for item in container]
@@ -260,8 +260,12 @@ class _Graph:
             has_own_base = url and not _is_only_reference(subschema, draft)
             child = _Node()
             self._pending.append((child, subschema, resolver.lookup(url).resolver if has_own_base else resolver, draft))
-            edges = node.same if keyword in _FOR_VALUE else node.properties if keyword == "properties" else node.inner
-            edges.append(child)
+            if keyword in _FOR_VALUE:
+                node.same.append(child)
+            elif keyword == "properties":
+                node.properties.append(child)
+            else:
+                node.inner.append(child)
 
     def cost(self, levels: int) -> _Cost:
         """Returns the cost for any value with that many levels."""
@@ -272,8 +276,8 @@ class _Graph:
         for _ in range(levels + 1):
             costs: dict[_Node, _Cost] = {}
             for node in self._nodes:
-                always = [costs[one] for one in node.same] + [below[one] for one in node.inner]
-                properties = [below[one] for one in node.properties]
+                always = [costs[child] for child in node.same] + [below[child] for child in node.inner]
+                properties = [below[child] for child in node.properties]
                 depth = max((cost.depth for cost in always + properties), default=0)
                 visits = sum(cost.visits for cost in always) + max((cost.visits for cost in properties), default=0)
                 costs[node] = _Cost(1 + depth, min(1 + visits, _MAX_VISITS))
@@ -294,7 +298,7 @@ def _is_only_reference(schema: dict[str, Any], draft: int) -> bool:
     return "$ref" in schema and _draft_of(schema, draft) in _OLD_DRAFTS
 
 
-class _Unchecked:
+class _IgnoredKeyword:
     """Makes a keyword an annotation."""
 
     def __init__(self, parent_schema: dict[str, Any], value: Any, schema_path: list[str | int]) -> None:
@@ -318,7 +322,7 @@ class Validator:
             offline=True,
             validate_formats=False,
             pattern_options=jsonschema_rs.FancyRegexOptions(size_limit=_MAX_PATTERN_BYTES),
-            keywords={"contentEncoding": _Unchecked, "contentMediaType": _Unchecked},
+            keywords={"contentEncoding": _IgnoredKeyword, "contentMediaType": _IgnoredKeyword},
         )
 
     def validate(self, text: str) -> None:

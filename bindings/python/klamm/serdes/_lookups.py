@@ -81,7 +81,8 @@ class Lookups(Generic[K, V]):
                 if key not in running:
                     if len(running) >= _MAX_RUNNING:
                         return next(iter(running.values())).ended
-                    new = running[key] = _Lookup()
+                    new = _Lookup()
+                    running[key] = new
                 lookup = running[key]
                 if record is not None and len(lookup.records) < _MAX_FAILURES:
                     lookup.records.add(record)

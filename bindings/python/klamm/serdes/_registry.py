@@ -37,7 +37,7 @@ class Schema:
 
     def __post_init__(self) -> None:
         instance("text", self.text, str)
-        references = (instance("a reference", one, SchemaReference) for one in items("references", self.references))
+        references = (instance("a reference", item, SchemaReference) for item in items("references", self.references))
         object.__setattr__(self, "references", tuple(references))
 
 
@@ -100,7 +100,7 @@ def _schema(content: Any) -> Schema:
     kind: SchemaType = content.get("schemaType") or "AVRO"
     if kind not in get_args(SchemaType):
         raise ValueError("the schema's type is unknown")
-    return Schema(content["schema"], kind, [_reference(one) for one in content.get("references") or ()])
+    return Schema(content["schema"], kind, [_reference(item) for item in content.get("references") or ()])
 
 
 def _guid(text: object) -> uuid.UUID | None:
@@ -152,7 +152,7 @@ class Call:
             if schema.type != "AVRO":
                 body["schemaType"] = schema.type
             if schema.references:
-                body["references"] = [one._asdict() for one in schema.references]
+                body["references"] = [item._asdict() for item in schema.references]
         try:
             return self._connection.request(path, body, parse, self._deadline)
         except KafkaError as error:

@@ -157,11 +157,13 @@ class ProtobufSerializer(SchemaSerializer):
         versions: dict[str, int] = {}
 
         def with_references(file: Any) -> Schema:
-            imports = [one for one in file.dependencies if not one.name.startswith(_BUILT_IN)]
-            for one in imports:
-                if one.name not in versions:
-                    versions[one.name] = self._version_of(call, one.name, with_references(one))
-            references = [SchemaReference(one.name, one.name, versions[one.name]) for one in imports]
+            imports = [imported for imported in file.dependencies if not imported.name.startswith(_BUILT_IN)]
+            for imported in imports:
+                if imported.name not in versions:
+                    versions[imported.name] = self._version_of(call, imported.name, with_references(imported))
+            references = [
+                SchemaReference(imported.name, imported.name, versions[imported.name]) for imported in imports
+            ]
             return dataclasses.replace(_schema_of(file), references=references)
 
         return with_references(self._class.DESCRIPTOR.file)

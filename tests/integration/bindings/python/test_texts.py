@@ -7,7 +7,7 @@ import pytest
 from klammtest.run import ROOT
 
 import klamm
-from klamm import errors
+from klamm import _advice, errors
 
 CLIENTS = [
     getattr(module, name)
@@ -54,6 +54,8 @@ def library_strings():
         *ROOT.glob("bindings/c/src/*"),
         *ROOT.glob("libclient/**/errors.def"),
     ]:
+        if path.name == "admin_backend.cc":  # names the methods that a C++ subclass has not overridden
+            continue
         if path.suffix in (".cc", ".h", ".def") and not {"avro", "serdes"} & set(path.relative_to(ROOT).parts):
             for literal in filter(None, re.findall(TOKENS, path.read_text())):
                 yield re.sub(r'"\s+"', "", literal.strip())[1:-1].replace(r"\n", " ")
@@ -63,20 +65,36 @@ def test_the_librarys_messages_name_only_what_python_has():
     methods = [pair for client in CLIENTS for pair in [("", client), *methods_of(client).items()]]
     known = {word for name, method in methods for word in (name, *inspect.signature(method).parameters)}
     wrong = []
-    for original in {text for text in library_strings() if not re.search(UNREACHABLE, text)}:
-        text = errors._with_python_names(original)
+    for text in {text for text in library_strings() if not re.search(UNREACHABLE, text)}:
         names = [name for name in re.findall(CXX_NAME, text) if not re.fullmatch(JAAS, name)]
         if not re.search(r" |\(\)", text):  # a single word may be a part of a message, or a key of some protocol
             names = [name for name in names if re.sub("(?=[A-Z])", "_", name).lower() in known]
-        added = [name for name in re.findall(r"\w+_\w+|\w+(?==)", text) if name not in original]
-        names += [name for name in added + re.findall(r"(\w+)\(\)", text) if name not in known]
+        names += [name for name in re.findall(r"(\w+)\(\)", text) if name not in known]
         wrong += [f"{name} in: {text}" for name in names]
-    assert not wrong, "update _PYTHON_NAMES in errors.py, or UNREACHABLE:\n" + "\n".join(sorted(wrong))
+    for text in _advice.BY_KEY.values():
+        wrong += [f"{name} in: {text}" for name in re.findall(r"\w+_\w+|\w+(?=[=(])", text) if name not in known]
+    assert not wrong, "use words that suit all languages, or update UNREACHABLE:\n" + "\n".join(sorted(wrong))
 
 
 def test_errors_and_log_lines_are_rewritten_but_not_the_users_words(caplog):
     nowhere = {"bootstrap.servers": "127.0.0.1:1"}
-    with pytest.raises(errors.ConfigError, match="=shop.listTopics names a Java class; .* as value_serializer="):
+    with pytest.raises(errors.ConfigError, match="=shop.listTopics names a Java class; ") as refused:
         klamm.Producer(nowhere | {"value.serializer": "shop.listTopics"})
+    assert refused.value.__notes__ == ["in Python, pass a function as value_serializer="]
     with klamm.Admin(nowhere | {"debug": "all", "myKey()": 1}):
         assert "the logger 'klamm'" in caplog.text and "myKey()" in caplog.text
+
+
+@pytest.mark.parametrize("key", _advice.BY_KEY)
+def test_the_advice_for_a_key_reaches_the_user(key, caplog):
+    config = {"bootstrap.servers": "127.0.0.1:1", key: "shop.Custom"}
+    if key.startswith("sasl."):
+        login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"}
+        config = login | {"sasl.oauthbearer.token.endpoint.url": "https://127.0.0.1:1"} | config
+    client = klamm.Consumer if key.endswith("deserializer") else klamm.Producer
+    try:
+        client(config).close()
+    except errors.ConfigError as error:
+        assert f"in Python, {_advice.BY_KEY[key]}" in error.__notes__
+    else:
+        assert f"in Python, {_advice.BY_KEY[key]}" in caplog.text

@@ -1,0 +1,8 @@
+#pragma once
+/* Forks, the clock and thread stacks, where Python's own functions are not enough. */
+
+#include "objects.h"
+
+extern unsigned forks; /* one more in a child than in its parent */
+
+bool add_system(PyObject* module);
