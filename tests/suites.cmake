@@ -3,7 +3,7 @@
 #   full     ./dev test all. It runs on the optimized programs.
 #   bench    ./dev test all: a short form of the benchmark.
 #   mutants  ./dev test all: the simulations must find each mutant. These programs have a build tree of their own.
-# ./dev reads the list of suites (support/dev/suites.py), so that it builds and fetches only what the selected tests need.
+# ./dev reads the list of suites (packaging/dev/suites.py), so that it builds and fetches only what the selected tests need.
 # .ci/run or a part of .ci/full must select each suite, which lint.tiers checks.
 #
 # A suite's name is its path: the folders below tests, then the file's stem if the suite is one file, then at most one variant.
@@ -71,7 +71,7 @@ endfunction()
 # The options of klamm_test and klamm_cases:
 #   TIER tier
 #   TARGETS targets...  what must be built
-#   NEEDS names...      what must be installed or fetched; the keys of debian_packages in support/dev/install.sh
+#   NEEDS names...      what must be installed or fetched; the keys of debian_packages in packaging/dev/install.sh
 #   FEATURES names...   optional libraries, as in KLAMM_HAS_<name>. Without one, the suite is a single skipped test, and its TARGETS
 #                       need not exist. The target klamm-python implies PYTHON.
 #   REQUIRES fixtures..., PROVIDES fixture  CTest's fixtures. A suite also needs whatever their providers need.

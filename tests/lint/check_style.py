@@ -50,7 +50,7 @@ def long_lines(paths):
 
 
 def unbuilt(paths, tree):
-    commands = json.loads(output_of(sys.executable, "tests/support/dev/unity.py", "commands", tree))
+    commands = json.loads(output_of(sys.executable, "packaging/dev/unity.py", "commands", tree))
     built = {pathlib.Path(command["file"]).resolve() for command in commands}
     return [f"{path}: no target builds it" for path in paths if ROOT / path not in built]
 

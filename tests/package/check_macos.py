@@ -58,7 +58,7 @@ def export_problems(libraries):
 def link_downstream(tree):
     """Links with each kind of library. The toolchain file knows the prefix."""
     project = ["-S", ROOT / "tests" / "package" / "downstream", "-B", tree / "downstream", "-G", "Ninja"]
-    project += ["--toolchain", ROOT / "tests" / "support" / "dev" / "macos.cmake"]
+    project += ["--toolchain", ROOT / "packaging" / "cross" / "macos.cmake"]
     for static in "OFF", "ON":
         output_of("cmake", *project, f"-Dklamm_USE_STATIC_LIBS={static}")
         output_of("ninja", "-C", tree / "downstream")

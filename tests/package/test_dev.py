@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SCRIPTS = ["dev", "tests/support/dev/install.sh", "packaging/conda/create"]
+SCRIPTS = ["dev", "packaging/dev/install.sh", "packaging/conda/create"]
 POSIX_TOOLS = "awk cat cksum cmp cp dirname env getconf grep mkdir rm sh touch".split()
 # Each imitation appends its command line to $HOME/calls. CMake reports $HOME/missing until an installation.
 IMITATIONS = {

@@ -19,7 +19,7 @@ import sys
 
 from progress import Progress, duration, record_time, start
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = ROOT / "build"
 PRESET_OF_TIER = {"quick": "debug", "full": "release", "bench": "release", "mutants": "mutants"}
 RESULT = re.compile(r" *(\d+)/(\d+) Test +#\d+: (.+?) \.*(?: +|\*\*\*)(\w.*?) +([\d.]+) sec$")

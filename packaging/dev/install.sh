@@ -139,7 +139,7 @@ use_portable_toolchain() {
   cmake -S packaging/third_party -B $tree -G Ninja --log-level=WARNING --install-prefix "$PWD/$tree/prefix" \
     --toolchain "$PWD/packaging/dist/toolchain.cmake" -DCMAKE_CXX_COMPILER_LAUNCHER=ccache \
     -DLIBRARIES='cjose;prometheus-cpp;protobuf;re2;snappy' >/dev/null
-  python3 tests/support/dev/progress.py "building in $tree" ninja -C $tree
+  python3 packaging/dev/progress.py "building in $tree" ninja -C $tree
 }
 
 # select_toolchain: once build/env/dev exists, it stays in use until it is deleted, unless KLAMM_ENV says otherwise.

@@ -1,7 +1,7 @@
 """Prepares the libraries of `./dev cross`, without changing the system's package manager.
 
-usage: cross.py arm64 PACKAGES...  unpack the ARM64 builds of these Debian packages into build/peers/arm64
-       cross.py macos              assemble an SDK in build/peers/macos-sdk, and build what conda-forge lacks
+usage: prepare.py arm64 PACKAGES...  unpack the ARM64 builds of these Debian packages into build/peers/arm64
+       prepare.py macos              assemble an SDK in build/peers/macos-sdk, and build what conda-forge lacks
 """
 import json
 import os
@@ -16,7 +16,7 @@ from klammtest.run import PEERS, ROOT
 
 ENVIRONMENTS = ROOT / "build" / "env"
 MACOS_TOOLS = ENVIRONMENTS / "macos-tools"
-MACOS_TOOLCHAIN = ROOT / "tests" / "support" / "dev" / "macos.cmake"
+MACOS_TOOLCHAIN = ROOT / "packaging" / "cross" / "macos.cmake"
 HEADER_PACKAGES = "asio", "cli11", "libboost-headers", "nlohmann_json", "xxhash"
 THIRD_PARTY = "cjose;googletest;prometheus-cpp;protobuf;re2;snappy"
 

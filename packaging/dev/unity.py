@@ -13,7 +13,7 @@ import shutil
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRECOMPILED_HEADER = re.compile(
     r" -Winvalid-pch|(?: -Xclang)? -include(?:-pch)?(?: -Xclang)? (?:\"[^\"]*|\S*)cmake_pch\S*"
 )

@@ -1,4 +1,4 @@
-# The toolchain of `./dev cross macos`: Clang, Apple's linker, and the SDK that cross.py assembles.
+# The toolchain of `./dev cross macos`: Clang, Apple's linker, and the SDK that prepare.py assembles.
 set(CMAKE_SYSTEM_NAME Darwin)
 set(CMAKE_SYSTEM_VERSION 23.0.0)
 set(CMAKE_SYSTEM_PROCESSOR arm64)
@@ -6,7 +6,7 @@ set(CMAKE_OSX_DEPLOYMENT_TARGET 14.0 CACHE STRING "")
 
 block(PROPAGATE CMAKE_C_COMPILER CMAKE_CXX_COMPILER CMAKE_CXX_STANDARD_INCLUDE_DIRECTORIES CMAKE_FIND_ROOT_PATH
                 CMAKE_EXE_LINKER_FLAGS_INIT CMAKE_SHARED_LINKER_FLAGS_INIT CMAKE_MODULE_LINKER_FLAGS_INIT)
-  cmake_path(SET build NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../../build)
+  cmake_path(SET build NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build)
   set(tools ${build}/env/macos-tools/bin)
   set(apple ${tools}/arm64-apple-darwin20.0.0)
   set(sdk ${build}/peers/macos-sdk)

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-TIMES = pathlib.Path(__file__).resolve().parents[3] / "build" / "times.txt"
+TIMES = pathlib.Path(__file__).resolve().parents[2] / "build" / "times.txt"
 LOG_INTERVAL = 30  # seconds between progress lines if the output is not a terminal
 
 

@@ -1,9 +1,9 @@
-# The toolchain of `./dev cross arm64`: Clang, the libraries that cross.py unpacks, and qemu-user.
+# The toolchain of `./dev cross arm64`: Clang, the libraries that prepare.py unpacks, and qemu-user.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)
 set(CMAKE_CXX_COMPILER_TARGET aarch64-linux-gnu)
-cmake_path(SET CMAKE_SYSROOT NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../../build/peers/arm64)
+cmake_path(SET CMAKE_SYSROOT NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../build/peers/arm64)
 set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -cpu neoverse-n1 -L ${CMAKE_SYSROOT} -E KLAMM_TEST_EMULATED=1)
 
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
