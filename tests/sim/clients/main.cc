@@ -26,8 +26,12 @@ struct Arguments {
   std::vector<std::uint64_t> dropped;
   std::vector<std::string> ignored;
 
-  [[nodiscard]] Plan plan(std::uint64_t seed) const { return without(planOf(seed), {dropped.begin(), dropped.end()}); }
+  [[nodiscard]] Plan reduce(const Plan& plan) const { return without(plan, {dropped.begin(), dropped.end()}); }
 };
+
+Plan drawPlan(const Runner& runner, std::uint64_t seed) {
+  return planOf(*findWorkload(workloadSpecs(), runner.workloadOf(seed)), seed);
+}
 
 /// Limits shrinking, because some runs are slow.
 constexpr std::chrono::seconds kShrinksFor{60};
@@ -44,7 +48,7 @@ std::string printTrace(const Plan& plan, std::size_t events) {
 
 /// Prints the last events of the smallest plan that violates the same invariant, and how to reproduce it.
 void explain(const Runner& runner, std::uint64_t seed, const std::string& violation) {
-  const Plan plan = planOf(seed);
+  const Plan plan = drawPlan(runner, seed);
   const auto end = std::chrono::steady_clock::now() + kShrinksFor;
   const Dropped dropped = shrink(plan, [&](const Plan& smaller) {
     return std::chrono::steady_clock::now() < end &&
@@ -58,7 +62,7 @@ void explain(const Runner& runner, std::uint64_t seed, const std::string& violat
 
 int traceSeed(const Runner& runner, const Arguments& arguments) {
   const std::uint64_t seed = runner.seeds.first;
-  const std::string violation = printTrace(arguments.plan(seed), runner.events);
+  const std::string violation = printTrace(arguments.reduce(drawPlan(runner, seed)), runner.events);
   printLine(fmt::format("seed {}: {}", seed, violation.empty() ? "good" : violation));
   return violation.empty() ? 0 : 1;
 }
@@ -73,7 +77,7 @@ int checkDeterminism(const Runner& runner, const Arguments& arguments) {
   int hashed = 0;
   std::uint64_t hash = 0;
   const int status = runner.checkDeterminism([&](std::uint64_t seed, std::uint64_t fingerprint) {
-    if (compresses(arguments.plan(seed))) return;
+    if (compresses(arguments.reduce(drawPlan(runner, seed)))) return;
     hash = hash * 31 + fingerprint;
     ++hashed;
   });
@@ -97,7 +101,10 @@ int runSeeds(Runner& runner, const Arguments& arguments) {
 int main(int argc, char** argv) {
   Arguments arguments;
   Runner runner{.name = "sim-clients", .maxFailures = 10};
-  runner.run = [&](std::uint64_t seed, const Trace::Listener& listener) { return run(arguments.plan(seed), listener); };
+  const auto runSeed = [&](const WorkloadSpec& workload, std::uint64_t seed, const Trace::Listener& listener) {
+    return run(arguments.reduce(planOf(workload, seed)), listener);
+  };
+  runner.workloads = workloadsOf(workloadSpecs(), runSeed);
   runner.parse(argc, argv, "Simulates the clients. Each seed picks a cluster and a fault schedule.",
                {{.name = "--hours", .value = &arguments.hours, .help = "stop after this time", .excludes = {"--twice"}},
                 {.name = "--continue",

@@ -24,7 +24,7 @@ struct Cluster::Running {
                                        const broker::server::HandlerTable& table, broker::BrokerContext*& served) {
     Server::Options options;
     options.listeners.push_back({.name = name, .hosts = {"host"}, .port = static_cast<std::uint16_t>(port)});
-    server = std::make_unique<Server>(*transport, table, served, options, Log());
+    server = std::make_unique<Server>(*transport, table, broker::server::runHandlersIn(served), options, Log());
     (void)server->bind();
     return {name, "host", static_cast<std::uint16_t>(port)};
   }

@@ -17,30 +17,36 @@ constexpr auto kFaultDuration = 10s;
 constexpr auto kSettlesWithin = 20s;
 /// Throttled replicas need up to a minute to copy the longer logs of a run with transactions.
 constexpr auto kLongerCopy = 60s;
-/// Below this seed, every tenth run has transactions. Such a run costs about three times as much.
-constexpr std::uint64_t kOnlyTransactionsFrom = 1'000'000'000;
-constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
-constexpr std::uint64_t kOnlySharingFrom = 3'000'000'000;
-constexpr std::uint64_t kOnlyJobQueuesFrom = 4'000'000'000;
-/// The recorded seeds of the mutants are below this one.
-constexpr std::uint64_t kSomeSharingFrom = 1000;
 
-[[nodiscard]] bool hasShareGroup(std::uint64_t seed) {
-  return seed >= kOnlySharingFrom || (seed % 10 == 9 && seed >= kSomeSharingFrom && seed < kOnlyTransactionsFrom);
-}
+enum class ClientKind : std::uint8_t { ConsumerGroup, Transactions, ShareGroup, JobQueue };
+using Protocol = Applications::Protocol;
 
-/// These runs of a share group have no faults.
-[[nodiscard]] bool isJobQueue(std::uint64_t seed) {
-  return seed >= kOnlyJobQueuesFrom || (hasShareGroup(seed) && seed % 50 == 49);
-}
+struct WorkloadSpec {
+  std::string_view name = {};
+  std::uint64_t weight = 0;
+  ClientKind clients = ClientKind::ConsumerGroup;
+  Protocol protocol = Protocol::Eager;  ///< of a consumer group
+  bool cleans = false;  ///< the cleaner is always busy, also with the internal topics, and some records expire
+};
 
-/// In these runs the cleaner is always busy, also with the internal topics, and some records expire.
-[[nodiscard]] bool cleans(std::uint64_t seed) {
-  if (hasShareGroup(seed)) return seed % 7 == 0 && !isJobQueue(seed);
-  return seed >= kOnlyCleaningFrom || (seed % 7 == 0 && seed < kOnlyTransactionsFrom);
-}
+/// A run with transactions costs about three times as much as the others.
+constexpr WorkloadSpec kWorkloads[] = {
+    {.name = "eager", .weight = 15, .protocol = Protocol::Eager},
+    {.name = "eager-cleaner", .weight = 3, .protocol = Protocol::Eager, .cleans = true},
+    {.name = "kip848", .weight = 15, .protocol = Protocol::Consumer},
+    {.name = "kip848-cleaner", .weight = 3, .protocol = Protocol::Consumer, .cleans = true},
+    {.name = "cooperative", .weight = 15, .protocol = Protocol::Cooperative},
+    {.name = "cooperative-cleaner", .weight = 3, .protocol = Protocol::Cooperative, .cleans = true},
+    {.name = "mixed", .weight = 20, .protocol = Protocol::Mixed},
+    {.name = "mixed-cleaner", .weight = 3, .protocol = Protocol::Mixed, .cleans = true},
+    {.name = "transactions", .weight = 10, .clients = ClientKind::Transactions},
+    {.name = "transactions-cleaner", .weight = 2, .clients = ClientKind::Transactions, .cleans = true},
+    {.name = "share", .weight = 8, .clients = ClientKind::ShareGroup},
+    {.name = "share-cleaner", .weight = 1, .clients = ClientKind::ShareGroup, .cleans = true},
+    {.name = "job-queue", .weight = 2, .clients = ClientKind::JobQueue},
+};
 
-[[nodiscard]] Cluster::Options optionsFor(std::uint64_t seed, sim::Trace::Listener listener) {
+[[nodiscard]] Cluster::Options optionsFor(const WorkloadSpec& spec, std::uint64_t seed, sim::Trace::Listener listener) {
   const auto random = seededRandom(~seed);
   const auto oneOf = [&](const char* one, const char* other) { return random->below(2) == 0 ? one : other; };
   Cluster::Options options{
@@ -65,9 +71,9 @@ constexpr std::uint64_t kSomeSharingFrom = 1000;
                  {"metadata.log.max.record.bytes.between.snapshots", oneOf("800", "5000")},
                  {"metadata.max.retention.bytes", "1"}},
       .listener = std::move(listener)};
-  if (cleans(seed))
+  if (spec.cleans)
     for (auto& entry : sim::busyCleanerConfig(*random)) options.config.push_back(std::move(entry));
-  if (hasShareGroup(seed))
+  if (spec.clients == ClientKind::ShareGroup || spec.clients == ClientKind::JobQueue)
     for (auto& entry : ShareGroup::brokerConfig(*random)) options.config.push_back(std::move(entry));
   return options;
 }
@@ -75,23 +81,28 @@ constexpr std::uint64_t kSomeSharingFrom = 1000;
 /// Threading: one thread.
 class Run {
  public:
-  Run(std::uint64_t seed, sim::Trace::Listener listener) : cluster_(optionsFor(seed, std::move(listener))) {
-    if (isJobQueue(seed)) {
-      hasFaults_ = false;
-      workload_ = std::make_unique<JobQueue>(cluster_, invariants_, machine_);
-    } else if (hasShareGroup(seed)) {
-      copyTime_ = kLongerCopy;
-      workload_ = std::make_unique<ShareGroup>(cluster_, invariants_, machine_);
-      faults_.includeShareGroups();
-    } else if (seed % 10 == 4 || (seed >= kOnlyTransactionsFrom && seed < kOnlyCleaningFrom)) {
-      copyTime_ = kLongerCopy;
-      workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
-      faults_.includeTransactions();
-    } else {
-      const auto protocol = static_cast<Applications::Protocol>(seed % 4);
-      workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_, protocol);
+  Run(const WorkloadSpec& spec, std::uint64_t seed, sim::Trace::Listener listener)
+      : cluster_(optionsFor(spec, seed, std::move(listener))) {
+    switch (spec.clients) {
+      case ClientKind::ConsumerGroup:
+        workload_ = std::make_unique<Applications>(cluster_, invariants_, machine_, spec.protocol);
+        break;
+      case ClientKind::Transactions:
+        copyTime_ = kLongerCopy;
+        workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
+        faults_.includeTransactions();
+        break;
+      case ClientKind::ShareGroup:
+        copyTime_ = kLongerCopy;
+        workload_ = std::make_unique<ShareGroup>(cluster_, invariants_, machine_);
+        faults_.includeShareGroups();
+        break;
+      case ClientKind::JobQueue:
+        hasFaults_ = false;
+        workload_ = std::make_unique<JobQueue>(cluster_, invariants_, machine_);
+        break;
     }
-    if (!cleans(seed)) return;
+    if (!spec.cleans) return;
     copyTime_ = kLongerCopy;
     table_.emplace(cluster_, invariants_);
     faults_.includeCompaction();
@@ -169,13 +180,15 @@ class Run {
   Faults faults_{cluster_, !cancelsReassignments_};
 };
 
-}  // namespace
-
-sim::Report run(std::uint64_t seed, sim::Trace::Listener listener) {
-  auto run = std::make_unique<Run>(seed, std::move(listener));
+sim::Report runWorkload(const WorkloadSpec& spec, std::uint64_t seed, sim::Trace::Listener listener) {
+  auto run = std::make_unique<Run>(spec, seed, std::move(listener));
   sim::Report report = run->run();
   if (!run->canBeDestroyed()) static_cast<void>(run.release());
   return report;
 }
+
+}  // namespace
+
+sim::Workloads workloads() { return sim::workloadsOf(kWorkloads, runWorkload); }
 
 }  // namespace klamm::cluster_sim

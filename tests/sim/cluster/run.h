@@ -1,12 +1,10 @@
 #pragma once
 // Runs one seed: a cluster and its clients under faults.
 
-#include <cstdint>
-
-#include "sim/core/trace.h"
+#include "sim/core/workloads.h"
 
 namespace klamm::cluster_sim {
 
-[[nodiscard]] sim::Report run(std::uint64_t seed, sim::Trace::Listener listener);
+[[nodiscard]] sim::Workloads workloads();
 
 }  // namespace klamm::cluster_sim

@@ -23,16 +23,26 @@ void addOption(CLI::App& app, const CommandOption& option) {
   std::visit(add, option.value);
 }
 
+void addWorkloadOption(CLI::App& app, const Workloads& workloads, std::vector<std::string>& selected) {
+  std::vector<std::string> names;
+  for (const WeightedWorkload& workload : workloads) names.emplace_back(workload.name);
+  app.add_option("--workload", selected, "each seed draws one of these workloads (default: of all)")
+      ->delimiter(',')
+      ->check(CLI::IsMember(names));
+}
+
 }  // namespace
 
 std::uint64_t coreCount() { return std::max(1U, std::thread::hardware_concurrency()); }
 
 void parseCommandLine(int argc, char** argv, const std::string& name, const std::string& description, SeedRange& seeds,
-                      const std::vector<CommandOption>& options) {
+                      Workloads& workloads, const std::vector<CommandOption>& options) {
   CLI::App app(description, "./dev stress " + name);
   addOption(app, {"--runs", &seeds.runs, "number of seeds"});
   addOption(app, {"--seed", &seeds.first, "the first seed"});
   addOption(app, {"--jobs", &seeds.jobs, "number of seeds that run at once"});
+  std::vector<std::string> selected;
+  addWorkloadOption(app, workloads, selected);
   for (const CommandOption& option : options) addOption(app, option);
   for (const CommandOption& option : options) {
     for (const char* other : option.excludes) app.get_option(option.name)->excludes(other);
@@ -42,6 +52,9 @@ void parseCommandLine(int argc, char** argv, const std::string& name, const std:
   } catch (const CLI::ParseError& error) {
     std::exit(app.exit(error));
   }
+  std::erase_if(workloads, [&](const WeightedWorkload& workload) {
+    return !selected.empty() && std::count(selected.begin(), selected.end(), workload.name) == 0;
+  });
   if (seeds.runs == 0 || seeds.first == 0 || seeds.jobs == 0)
     exitWithUsageError("--runs, --seed and --jobs must be 1 or more");
   for (const CommandOption& option : options) {

@@ -6,6 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "sim/core/workloads.h"
+
 namespace klamm::sim {
 
 [[nodiscard]] std::uint64_t coreCount();
@@ -30,8 +32,9 @@ struct CommandOption {
 };
 
 /// Parses the command line of `./dev stress NAME`. The initial values are the defaults. Exits after --help or an error.
+/// If --workload is given, removes the other workloads.
 void parseCommandLine(int argc, char** argv, const std::string& name, const std::string& description, SeedRange& seeds,
-                      const std::vector<CommandOption>& options);
+                      Workloads& workloads, const std::vector<CommandOption>& options);
 
 /// Prints the message and exits with status 2.
 [[noreturn]] void exitWithUsageError(const std::string& message);

@@ -67,13 +67,14 @@ void Runner::parse(int argc, char** argv, const std::string& description, std::v
                                     .help = "run each seed twice: both runs must be the same",
                                     .isSerial = true,
                                     .excludes = {"--failures", "--events"}}});
-  parseCommandLine(argc, argv, name, description, seeds, options);
+  parseCommandLine(argc, argv, name, description, seeds, workloads, options);
 }
 
 Runner::Summary Runner::runSeeds() const {
   const auto begun = std::chrono::steady_clock::now();
   std::map<std::string, std::vector<std::uint64_t>> seedsByViolation;
   std::uint64_t failures = 0;
+  const Simulate run = runDrawn(workloads);
   Search range{.run = run, .first = seeds.first, .seeds = seeds.runs, .atMost = timeLimit, .processes = seeds.jobs};
   range.onFailure = [&](std::uint64_t seed, const std::string& violation) {
     printLine(fmt::format("seed {}: {}\n    to repeat it: {}", seed, violation, repeatCommand(seed)));
@@ -97,6 +98,7 @@ Runner::Summary Runner::runSeeds() const {
 
 int Runner::checkDeterminism(const std::function<void(std::uint64_t seed, std::uint64_t)>& onRun) const {
   const Shared<std::uint64_t> fingerprint;
+  const Simulate run = runDrawn(workloads);
   int different = 0;
   for (std::uint64_t seed = seeds.first; seed < seeds.first + seeds.runs; ++seed) {
     const auto compare = [&](const Trace::Listener&) { return Report{differenceOfRuns(run, seed, *fingerprint)}; };
@@ -111,7 +113,7 @@ int Runner::checkDeterminism(const std::function<void(std::uint64_t seed, std::u
 }
 
 std::string Runner::repeatCommand(std::uint64_t seed) const {
-  return fmt::format("./dev stress {} --runs 1 --seed {}", name, seed);
+  return fmt::format("./dev stress {} --runs 1 --workload {} --seed {}", name, workloadOf(seed), seed);
 }
 
 }  // namespace klamm::sim

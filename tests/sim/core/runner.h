@@ -21,7 +21,7 @@ struct Runner {
   std::chrono::seconds timeLimit = Search().atMost;
   std::uint64_t events = 60;  ///< how many to show for a failure
   bool runsTwice = false;
-  Simulate run = {};
+  Workloads workloads = {};
   /// Prints what led to a violation, for the first seed that violates each invariant. If null, prints the last events.
   std::function<void(std::uint64_t seed, const std::string& violation)> explain = {};
 
@@ -38,6 +38,7 @@ struct Runner {
   [[nodiscard]] int checkDeterminism(const std::function<void(std::uint64_t seed, std::uint64_t)>& onRun = {}) const;
   /// Does what the command line asks for, and returns the exit status.
   [[nodiscard]] int execute() const { return runsTwice ? checkDeterminism() : runSeeds().exitStatus; }
+  [[nodiscard]] std::string_view workloadOf(std::uint64_t seed) const { return drawWorkload(workloads, seed).name; }
   [[nodiscard]] std::string repeatCommand(std::uint64_t seed) const;
 };
 

@@ -3,10 +3,10 @@
 #include <array>
 #include <memory>
 
+#include "sim/core/workloads.h"
+
 namespace klamm::disk_sim {
 namespace {
-
-constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
 
 using Weights = std::array<std::uint64_t, kActs>;
 
@@ -46,12 +46,14 @@ Act choose(const Weights& weights, Random& random) {
 
 }  // namespace
 
-History historyOf(std::uint64_t seed) {
+History historyOf(std::uint64_t seed) { return historyOf(sim::drawWorkload(kWorkloads, seed), seed); }
+
+History historyOf(const WorkloadSpec& workload, std::uint64_t seed) {
   const std::unique_ptr<Random> random = seededRandom(seed);
   History history{.seed = seed,
                   .directories = 1 + static_cast<int>(random->below(3)),
                   .namesMetadataDirectory = random->below(2) == 0,
-                  .cleans = seed % 5 == 0 || seed >= kOnlyCleaningFrom};
+                  .cleans = workload.cleans};
   Weights weights = weightsOf(*random);
   if (history.cleans) {
     at(weights, Act::Produce) = 4;

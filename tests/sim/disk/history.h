@@ -56,7 +56,20 @@ struct History {
   std::vector<Event> events = {};
 };
 
+/// Threading: value type.
+struct WorkloadSpec {
+  std::string_view name = {};
+  std::uint64_t weight = 0;
+  bool cleans = false;
+};
+inline constexpr WorkloadSpec kWorkloads[] = {
+    {.name = "appends", .weight = 4},
+    {.name = "cleaner", .weight = 1, .cleans = true},
+};
+
 /// Each history uses only a few kinds of faults. Combining two kinds finds more bugs than using all.
+[[nodiscard]] History historyOf(const WorkloadSpec& workload, std::uint64_t seed);
+/// Uses the workload that the seed draws.
 [[nodiscard]] History historyOf(std::uint64_t seed);
 
 }  // namespace klamm::disk_sim

@@ -18,9 +18,9 @@ using sim::printLine;
 constexpr std::chrono::seconds kShrinksFor{60};
 
 /// Prints the shortest history that violates the same invariant, with the broker's log lines.
-void explain(std::uint64_t seed, const std::string& violation, std::size_t events) {
+void explain(const History& history, const std::string& violation, std::size_t events) {
   const auto end = std::chrono::steady_clock::now() + kShrinksFor;
-  const History shortest = shrink(historyOf(seed), [&](const History& shorter) {
+  const History shortest = shrink(history, [&](const History& shorter) {
     return std::chrono::steady_clock::now() < end && runInSubprocess(shorter).violation == violation;
   });
   sim::printEvents(runInSubprocess(shortest, {}, events));
@@ -43,7 +43,15 @@ int runCommand(int argc, char** argv) {
   bool isVerbose = false;
   bool findsMutants = false;
   sim::Runner runner{.name = "sim-disk", .seeds = {.runs = 10'000}, .events = 10'000};
-  runner.explain = [&](std::uint64_t seed, const std::string& violation) { explain(seed, violation, runner.events); };
+  runner.explain = [&](std::uint64_t seed, const std::string& violation) {
+    const WorkloadSpec* workload = sim::findWorkload(kWorkloads, runner.workloadOf(seed));
+    explain(historyOf(*workload, seed), violation, runner.events);
+  };
+  const auto runSeed = [&](const WorkloadSpec& workload, std::uint64_t seed, const sim::Trace::Listener& listener) {
+    const auto print = [](Duration at, const std::string& event) { printLine(sim::eventLine(at, event)); };
+    return run(historyOf(workload, seed), {}, isVerbose ? print : listener);
+  };
+  runner.workloads = sim::workloadsOf(kWorkloads, runSeed);
   runner.parse(argc, argv, "Simulates a broker on a disk that fails. Each seed picks a history of requests and faults.",
                {{.name = "--verbose",
                  .value = &isVerbose,
@@ -54,12 +62,8 @@ int runCommand(int argc, char** argv) {
                  .value = &findsMutants,
                  .help = "show which history finds each mutant",
                  .isSerial = true,
-                 .excludes = {"--failures", "--events", "--twice", "--verbose"}}});
+                 .excludes = {"--failures", "--events", "--twice", "--verbose", "--workload"}}});
   if (findsMutants) return findAllMutants(runner.seeds);
-  runner.run = [&](std::uint64_t seed, const sim::Trace::Listener& listener) {
-    const auto print = [](Duration at, const std::string& event) { printLine(sim::eventLine(at, event)); };
-    return run(historyOf(seed), {}, isVerbose ? print : listener);
-  };
   return runner.execute();
 }
 

@@ -37,7 +37,7 @@ Status SimulatedBroker::start(int boot) {
                                 {"offsets.topic.num.partitions", "1"},
                                 {"offsets.topic.replication.factor", "1"},
                                 {"metadata.log.segment.ms", "20000"}};
-  if (options_.seed % 4 == 0) {  // snapshots replace the metadata log
+  if (writesSnapshots_) {
     entries.emplace_back("metadata.log.max.record.bytes.between.snapshots", "500");
     entries.emplace_back("metadata.max.retention.bytes", "1");
   }

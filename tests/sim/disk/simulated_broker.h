@@ -80,6 +80,7 @@ class SimulatedBroker {
   test::FaultyDisk& disk_;
   Options options_;
   std::unique_ptr<Random> random_;
+  const bool writesSnapshots_ = seededRandom(options_.seed + 1)->below(4) == 0;  ///< they replace the metadata log
   sim::Scheduler scheduler_{options_.listener, TimePoint(), Duration::zero()};
   std::optional<Error> failure_;
   std::optional<broker::config::BrokerConfig> config_;

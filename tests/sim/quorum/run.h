@@ -3,10 +3,12 @@
 
 #include <cstdint>
 
-#include "sim/core/trace.h"
+#include "sim/core/workloads.h"
 
 namespace klamm::quorum_sim {
 
 [[nodiscard]] sim::Report run(std::uint64_t seed, sim::Trace::Listener listener);
+
+[[nodiscard]] inline sim::Workloads workloads() { return {{.name = "appends", .run = run}}; }
 
 }  // namespace klamm::quorum_sim

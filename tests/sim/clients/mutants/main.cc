@@ -5,7 +5,9 @@
 
 int main(int argc, char** argv) {
   using namespace klamm::sim;
-  return runMutantsCommand(
-      argc, argv, "mutants-clients", "tests/sim/clients/mutants/recorded.txt",
-      [](std::uint64_t seed, const Trace::Listener& listener) { return run(planOf(seed), listener); });
+  const auto runSeed = [](const WorkloadSpec& workload, std::uint64_t seed, const Trace::Listener& listener) {
+    return run(planOf(workload, seed), listener);
+  };
+  return runMutantsCommand(argc, argv, "mutants-clients", "tests/sim/clients/mutants/recorded.txt",
+                           workloadsOf(workloadSpecs(), runSeed));
 }

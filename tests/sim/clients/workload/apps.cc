@@ -41,7 +41,7 @@ void configureWriter(Draw& draw, App& app) {
   choose(draw, app, "compression.type", {"snappy", "zstd", "none", "none", "none", "none"});
   // Without responses, only a full buffer shows that a broker does not read. These writers send too little for a real
   // one.
-  if (app.has("acks", "0") && app.seed % 7 != 0) app.config["send.buffer.bytes"] = {"2048", "2048"};
+  if (app.hasSmallSendBuffer()) app.config["send.buffer.bytes"] = {"2048", "2048"};
 }
 
 void configureReader(Draw& draw, App& app) {
@@ -74,7 +74,7 @@ void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name) {
   if (kind == AppKind::Writer) configureWriter(draw, app);
   if (kind == AppKind::Reader || kind == AppKind::Member) configureReader(draw, app);
   if (kind == AppKind::Member) configureMember(draw, app);
-  if (kind == AppKind::Member && plan.isCooperative())
+  if (kind == AppKind::Member && plan.isCooperative)
     app.config["partition.assignment.strategy"] = {"cooperative-sticky", "cooperative-sticky"};
   if (plan.hasRacks) app.config["client.rack"] = {std::to_string(draw.from(1, plan.brokers)), ""};
 }

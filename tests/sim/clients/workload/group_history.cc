@@ -42,7 +42,7 @@ const char* GroupHistory::violationOf(const Partition& state, const CommitSeen& 
   const bool isAutomatic = commit.metadata.empty();
   if (!isAutomatic) {
     const std::int32_t madeIn = state.commits.at(std::stoull(commit.metadata)).generation;
-    if (context_.plan.isCooperative() ? madeIn < state.assignedIn : madeIn != commit.generation)
+    if (context_.plan.isCooperative ? madeIn < state.assignedIn : madeIn != commit.generation)
       return "a commit crosses a rebalance";
   }
   if (last.member != commit.member || last.generation != commit.generation) return nullptr;

@@ -11,7 +11,7 @@ std::unique_ptr<detail::ConsumerBackend> LoopConsumer::makeBackend(const App& ap
   Error error;
   auto backend = detail::makeConsumerBackend(config, error);
   throwIfError(std::move(error));
-  if (app.seed % 3 != 1) return backend;
+  if (!app.runsOnEventLoop()) return backend;
   context_.world.trace().logEvent("{} runs on an event loop", app.name);
   int descriptor = -1;
   throwIfError(backend->readyDescriptor(descriptor));

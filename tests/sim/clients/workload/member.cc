@@ -159,7 +159,7 @@ Member::Commit Member::beginCommit(Consumer& consumer) {
 
 void Member::commit(Consumer& consumer) {
   if (next_.empty()) return;
-  if (app_.seed % 2 == 0 && !isCalm()) {
+  if (app_.commitsWithShortTimeout() && !isCalm()) {
     commitWithShortTimeout(consumer);
     return;
   }
@@ -238,7 +238,7 @@ void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
   context_.world.trace().logEvent("{} gets partitions {}", app_.name, listOf(partitions));
   if (owned_.empty())
     longestPause_ = {};
-  else if (!context_.plan.isCooperative())
+  else if (!context_.plan.isCooperative)
     context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
   for (const TopicPartition& one : partitions) {
     if (!owned_.insert(one.partition).second) context_.reportViolation("a partition is assigned twice", app_.name);
@@ -248,11 +248,11 @@ void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
 
 void Member::onPartitionsRevoked(const TopicPartitions& partitions) {
   if (mustLose_) context_.reportViolation("a member that was silent for too long gets onPartitionsRevoked", app_.name);
-  giveUp(partitions, "gives back", context_.plan.isCooperative());
+  giveUp(partitions, "gives back", context_.plan.isCooperative);
 }
 
 void Member::onPartitionsLost(const TopicPartitions& partitions) {
-  const bool mayBeJoining = isClosing_ && context_.plan.isCooperative();  // then it cannot commit
+  const bool mayBeJoining = isClosing_ && context_.plan.isCooperative;  // then it cannot commit
   if (!std::exchange(mustLose_, false) && !mayBeJoining && isKept())
     context_.reportViolation("a member loses its partitions without cause", app_.name);
   giveUp(partitions, "loses", false);

@@ -157,10 +157,24 @@ Millis Plan::groupRecovery() const {
   return longest + recovery();
 }
 
-Plan planOf(std::uint64_t seed) {
+std::span<const WorkloadSpec> workloadSpecs() {
+  static constexpr WorkloadSpec kWorkloads[] = {
+      {.name = "eager", .weight = 51},
+      {.name = "cooperative", .weight = 26, .isCooperative = true},
+      {.name = "floods", .weight = 10, .specialize = addFloods},
+      {.name = "low-bandwidth", .weight = 2, .specialize = addLowBandwidth},
+      {.name = "node-faults", .weight = 8, .specialize = addNodeFaults},
+      {.name = "processing", .weight = 2, .specialize = addProcessors},
+      {.name = "processing-cooperative", .weight = 1, .isCooperative = true, .specialize = addProcessors},
+  };
+  return kWorkloads;
+}
+
+Plan planOf(const WorkloadSpec& workload, std::uint64_t seed) {
   Draw draw(seed * 0x9E3779B97F4A7C15ULL + 1);
   Plan plan;
   plan.seed = seed;
+  plan.isCooperative = workload.isCooperative;
   plan.brokers = draw.one({1, 2, 3, 3, 3, 4});
   plan.partitions = draw.one({1, 1, 2, 3, 6, 12});
   plan.hasSessions = !draw.once(5);
@@ -172,14 +186,7 @@ Plan planOf(std::uint64_t seed) {
   addApps(draw, plan);
   addFaults(draw, plan);
   plan.writesUntilDeadline = draw.once(5);
-  if (seed >= 500'000'000 && seed < 1'000'000'000)
-    addProcessors(draw, plan);
-  else if (seed % 50 == 37 || seed >= 2'000'000'000)
-    addLowBandwidth(draw, plan);
-  else if (seed % 10 == 8 || seed >= 1'000'000'000)
-    addFloods(draw, plan);
-  else if (seed % 10 == 7)
-    addNodeFaults(draw, plan);
+  if (workload.specialize != nullptr) workload.specialize(draw, plan);
   return plan;
 }
 

@@ -1,15 +1,18 @@
 #pragma once
-// The plan of a run, derived entirely from its seed.
+// The plan of a run, derived entirely from its workload and its seed.
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/time_limit.h"
 #include "sim/clients/fake_broker/image.h"
+#include "sim/clients/workload/draw.h"
 
 namespace klamm::sim {
 
@@ -92,6 +95,14 @@ struct App {
   }
   [[nodiscard]] bool growsBatches() const { return has("batch.size", "") && !has("acks", "0"); }
   [[nodiscard]] bool compresses() const { return !has("compression.type", "none"); }
+
+  // `seed` is a random number, so each of these holds for a fixed share of the applications.
+  [[nodiscard]] bool hasSmallSendBuffer() const { return has("acks", "0") && seed % 7 != 0; }
+  [[nodiscard]] bool usesNonBlockingCalls() const { return seed % 7 < 3; }
+  [[nodiscard]] bool sendsFromTwoThreads() const { return seed % 3 == 0; }
+  [[nodiscard]] bool closesWithoutFlush() const { return seed % 5 < 2; }
+  [[nodiscard]] bool runsOnEventLoop() const { return seed % 3 == 1; }
+  [[nodiscard]] bool commitsWithShortTimeout() const { return seed % 2 == 0; }
 };
 
 /// Threading: value type.
@@ -110,6 +121,7 @@ struct Plan {
   bool hasFloods = false;      ///< writers sometimes send hundreds of KB at once
   bool hasNodeFaults = false;  ///< see node_faults.h
   bool hasProcessors = false;  ///< they replace all other consumers
+  bool isCooperative = false;  ///< the group's members keep their partitions during a rebalance
   std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};
@@ -150,14 +162,19 @@ struct Plan {
   [[nodiscard]] Millis healthyAt() const { return std::max(works, calmAt() + recovery()); }
   /// Returns the extra time that a group may need to expire a dead member and rebalance.
   [[nodiscard]] Millis groupRecovery() const;
-  /// Returns true if the group's members keep their partitions during a rebalance.
-  [[nodiscard]] bool isCooperative() const { return seed % 3 == 1; }
 };
 
-/// Each run has at most two common fault kinds, which finds more bugs than using all of them. A seed that ends in 8 has
-/// floods and size limits, and so does every seed from 1,000,000,000 on. From 500,000,000 up to there, seeds have
-/// processors instead. Seeds that end in 37 or 87, and all from 2,000,000,000 on, have floods and low bandwidth.
-/// Other seeds below 500,000,000 that end in 7 have node faults.
-[[nodiscard]] Plan planOf(std::uint64_t seed);
+/// Threading: value type.
+struct WorkloadSpec {
+  std::string_view name = {};
+  std::uint64_t weight = 0;
+  bool isCooperative = false;
+  void (*specialize)(Draw&, Plan&) = nullptr;  ///< changes the common plan; may be null
+};
+
+[[nodiscard]] std::span<const WorkloadSpec> workloadSpecs();
+
+/// Each run has at most two common fault kinds, which finds more bugs than using all of them.
+[[nodiscard]] Plan planOf(const WorkloadSpec& workload, std::uint64_t seed);
 
 }  // namespace klamm::sim

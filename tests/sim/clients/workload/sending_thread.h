@@ -30,7 +30,7 @@ class SendingThread {
         budget_(budget),
         name_(std::move(name)),
         random_(seededRandom(seed)),
-        calls_(app.seed % 7 < 3 ? seededRandom(~seed) : nullptr),
+        calls_(app.usesNonBlockingCalls() ? seededRandom(~seed) : nullptr),
         linger_(app.time("linger.ms")),
         maxBlock_(app.time("max.block.ms")),
         deliveryTimeout_(app.time("delivery.timeout.ms")) {}

@@ -10,7 +10,7 @@ void Writer::run() {
   SendingThread self(context_, app_, producer, budget_, app_.name, app_.seed);
   work(producer, self);
   if (context_.isOver()) return;
-  const bool leavesRecords = app_.seed % 5 < 2 && !context_.plan.mayStrandRecordsOf(app_);
+  const bool leavesRecords = app_.closesWithoutFlush() && !context_.plan.mayStrandRecordsOf(app_);
   if (leavesRecords) sendToAll(self);
   const int failures = self.failures();
   self.close();
@@ -23,7 +23,7 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   SendingThread second(context_, app_, producer, budget_, app_.name + "b", app_.seed + 1);
   bool isFlushed = false;
   World::ThreadId thread = 0;
-  if (app_.seed % 3 == 0)
+  if (app_.sendsFromTwoThreads())
     thread = context_.world.start(app_.name + "b", [&] { second.workWhile([&] { return !isFlushed; }); });
   const Millis calm = std::max(context_.plan.works, context_.calmAt);
   self.workWhile([&] { return context_.world.sinceStart() < calm; });

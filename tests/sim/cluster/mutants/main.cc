@@ -5,5 +5,5 @@
 
 int main(int argc, char** argv) {
   return klamm::sim::runMutantsCommand(argc, argv, "mutants-cluster", "tests/sim/cluster/mutants/recorded.txt",
-                                       klamm::cluster_sim::run);
+                                       klamm::cluster_sim::workloads());
 }

@@ -26,6 +26,7 @@ struct Arguments {
 };
 
 struct Found {
+  std::string workload = {};
   std::uint64_t seed = 0;  ///< 0: none
   std::string violation = {};
 };
@@ -40,7 +41,7 @@ Recorded readRecorded(const std::string& file) {
   std::ifstream in(file);
   for (std::string name; in >> name;) {
     Found& found = recorded[name];
-    in >> found.seed >> std::ws;
+    in >> found.workload >> found.seed >> std::ws;
     std::getline(in, found.violation);
   }
   return recorded;
@@ -48,22 +49,31 @@ Recorded readRecorded(const std::string& file) {
 
 void write(const Recorded& recorded, const std::string& file) {
   std::ofstream out(file);
-  for (const auto& [name, found] : recorded) out << fmt::format("{} {} {}\n", name, found.seed, found.violation);
+  for (const auto& [name, found] : recorded)
+    out << fmt::format("{} {} {} {}\n", name, found.workload, found.seed, found.violation);
+}
+
+void printFound(int mutant, const Found& found) {
+  printLine(fmt::format("{:<26} {:<22} {:>10}  {}", nameOf(mutant), found.workload, found.seed, found.violation));
 }
 
 /// Removes the mutants that their recorded seeds still find. Returns false if a mutant has no recorded seed.
-bool replay(const Recorded& recorded, const Simulate& run, std::set<int>& mutants) {
+bool replay(const Recorded& recorded, const Workloads& workloads, std::set<int>& mutants) {
   bool isComplete = true;
   std::erase_if(mutants, [&](int mutant) {
     const auto before = recorded.find(nameOf(mutant));
-    if (before == recorded.end()) {
+    const WeightedWorkload* workload =
+        before == recorded.end() ? nullptr : findWorkload(workloads, before->second.workload);
+    if (workload == nullptr) {
       printLine(fmt::format("{:<26}   NO SEED  find one with --missing --record", nameOf(mutant)));
       isComplete = false;
       return true;
     }
-    const std::string violation = runWithMutant(mutant, before->second.seed, run);
-    if (!violation.empty()) printLine(fmt::format("{:<26} {:>9}  {}", nameOf(mutant), before->second.seed, violation));
-    return !violation.empty();
+    Found found = before->second;
+    found.violation = runWithMutant(mutant, found.seed, workload->run);
+    if (found.violation.empty()) return false;
+    printFound(mutant, found);
+    return true;
   });
   return isComplete;
 }
@@ -71,10 +81,11 @@ bool replay(const Recorded& recorded, const Simulate& run, std::set<int>& mutant
 }  // namespace
 
 int runMutantsCommand(int argc, char** argv, const std::string& name, const std::string& recordedFile,
-                      const Simulate& run) {
+                      const Workloads& workloads) {
+  Workloads selected = workloads;
   Arguments arguments;
   arguments.recorded = recordedFile;
-  parseCommandLine(argc, argv, name, "Searches for a seed that finds each mutant.", arguments.seeds,
+  parseCommandLine(argc, argv, name, "Searches for a seed that finds each mutant.", arguments.seeds, selected,
                    {{.name = "--only",
                      .value = &arguments.only,
                      .help = "search only for these mutants",
@@ -86,17 +97,20 @@ int runMutantsCommand(int argc, char** argv, const std::string& name, const std:
                     {"--file", &arguments.recorded, "where the recorded seeds are"}});
 
   Recorded recorded = readRecorded(arguments.recorded);
-  MutantSearch search{
-      .run = run, .first = arguments.seeds.first, .seeds = arguments.seeds.runs, .processes = arguments.seeds.jobs};
+  MutantSearch search{.run = runDrawn(selected),
+                      .first = arguments.seeds.first,
+                      .seeds = arguments.seeds.runs,
+                      .processes = arguments.seeds.jobs};
   for (int mutant = 1; mutant <= static_cast<int>(kMutants.size()); ++mutant) {
     const bool isWanted = arguments.only.empty() ? !arguments.isMissing || !recorded.contains(nameOf(mutant))
                                                  : std::ranges::count(arguments.only, nameOf(mutant)) != 0;
     if (isWanted) search.mutants.insert(mutant);
   }
-  const bool isComplete = !arguments.replays || replay(recorded, run, search.mutants);
+  const bool isComplete = !arguments.replays || replay(recorded, workloads, search.mutants);
   search.onFound = [&](int mutant, std::uint64_t seed, const std::string& violation) {
-    printLine(fmt::format("{:<26} {:>9}  {}", nameOf(mutant), seed, violation));
-    recorded[nameOf(mutant)] = {seed, violation};
+    const Found found{.workload = std::string(drawWorkload(selected, seed).name), .seed = seed, .violation = violation};
+    printFound(mutant, found);
+    recorded[nameOf(mutant)] = found;
     if (arguments.records) write(recorded, arguments.recorded);
   };
   const auto missed = search.mutants.empty() ? std::map<int, std::uint64_t>() : searchMutants(search);

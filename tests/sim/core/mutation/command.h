@@ -3,12 +3,12 @@
 
 #include <string>
 
-#include "sim/core/trace.h"
+#include "sim/core/workloads.h"
 
 namespace klamm::sim {
 
 /// The main() of `./dev stress NAME` for a program with mutants.
 [[nodiscard]] int runMutantsCommand(int argc, char** argv, const std::string& name, const std::string& recordedFile,
-                                    const Simulate& run);
+                                    const Workloads& workloads);
 
 }  // namespace klamm::sim

@@ -5,5 +5,5 @@
 
 int main(int argc, char** argv) {
   return klamm::sim::runMutantsCommand(argc, argv, "mutants-quorum", "tests/sim/quorum/mutants/recorded.txt",
-                                       klamm::quorum_sim::run);
+                                       klamm::quorum_sim::workloads());
 }
