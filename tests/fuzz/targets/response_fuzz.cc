@@ -14,11 +14,11 @@ void lookAhead(BytesView frame, std::int16_t version) {
   using consumer::FetchPreview;
   FetchPreview atOnce(version);
   FetchPreview bitByBit(version);
-  const FetchPreview::Progress progress = atOnce.look(frame);
+  const FetchPreview::Progress progress = atOnce.scan(frame);
   const std::size_t step = 1 + frame.size() / 64;
   for (std::size_t available = 0; available < frame.size(); available += step)
-    (void)bitByBit.look(frame.first(available));
-  demand(bitByBit.look(frame) == progress, "preview progress depends on how the response bytes were split");
+    (void)bitByBit.scan(frame.first(available));
+  demand(bitByBit.scan(frame) == progress, "preview progress depends on how the response bytes were split");
   const auto same = [](const FetchPreview::Partition& one, const FetchPreview::Partition& other) {
     return one.topic == other.topic && one.topicId == other.topicId && one.index == other.index &&
            one.next == other.next;

@@ -70,7 +70,7 @@ class FetcherTest : public ::testing::Test {
   bool begin(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
     FetchPreview preview(kFetchVersion);
     EXPECT_EQ(preview.scan(frameOf(responseOf(std::move(partitions)))), FetchPreview::Progress::Known);
-    return fetcher().begun(node, preview);
+    return fetcher().onPreview(node, preview);
   }
   static Buffer batch(std::int64_t offset, int count = 2) {
     return makeBatch({.baseOffset = offset, .count = count, .valueSize = 100});

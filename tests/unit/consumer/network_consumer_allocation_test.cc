@@ -147,7 +147,7 @@ bool readsEverythingThough(int poll, int allocation) {
     failed = stopFailingAllocations() || failed;
     fixture.catchUp();
     fixture.expireFetches();
-    reading.scan(std::move(out), when);
+    reading.look(std::move(out), when);
   }
   reading.expectEverythingRead(when);
   return failed;

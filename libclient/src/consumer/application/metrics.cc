@@ -1,4 +1,4 @@
-// metrics(), which any thread may call.
+#include "consumer/application/metrics.h"
 
 #include <chrono>
 #include <cmath>
@@ -8,8 +8,6 @@
 #include <vector>
 
 #include "client/metrics/metric_group.h"
-#include "consumer/application/guard.h"
-#include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
 namespace {
@@ -45,21 +43,20 @@ void addMemberMetrics(const client::MetricGroup& group, const ConsumerMetrics& m
 
 }  // namespace
 
-/// Takes no Guard, and uses none of the state that belongs to the application's thread.
-Error NetworkConsumer::metrics(Metrics& out) {
-  if (!owningProcess_.isCurrent()) return Guard::forkedChildError();
+void addConsumerMetrics(const ConsumerSettings& settings, const ConsumerShared& shared, DriverThread& thread,
+                        Metrics& out) {
   ConsumerMetrics counted{.window = {}};
   std::vector<PartitionLag> lags;
   std::size_t assigned = 0;
   {
-    const MutexLock lock(shared_->mutex);
-    counted = shared_->metrics;
-    lags = knownLags(shared_->subscriptions.partitions(), settings_.fetch.readCommitted);
-    assigned = shared_->subscriptions.assignedCount();
+    const MutexLock lock(shared.mutex);
+    counted = shared.metrics;
+    lags = knownLags(shared.subscriptions.partitions(), settings.fetch.readCommitted);
+    assigned = shared.subscriptions.assignedCount();
   }
-  const TimePoint polledAt = lastPoll();
-  const TimePoint now = clock_.now();
-  const std::string& id = settings_.client.clientId;
+  const TimePoint polledAt = shared.polledAt();
+  const TimePoint now = thread.clock().now();
+  const std::string& id = settings.client.clientId;
 
   const client::MetricGroup fetching{out, kFetchMetrics, {{"client-id", id}}};
   addFetchMetrics(fetching, counted, now);
@@ -77,14 +74,13 @@ Error NetworkConsumer::metrics(Metrics& out) {
 
   const client::MetricGroup member{out, "consumer-coordinator-metrics", {{"client-id", id}}};
   member.add("assigned-partitions", assigned);
-  if (settings_.hasGroup) addMemberMetrics(member, counted, now);
+  if (settings.hasGroup) addMemberMetrics(member, counted, now);
 
   const client::MetricGroup general{out, "consumer-metrics", {{"client-id", id}}};
   general.add("last-poll-seconds-ago",
               secondsSince(polledAt == TimePoint() ? std::nullopt : std::optional(polledAt), now));
   general.add("time-between-poll-max", counted.pollGap.summary(now).max);
-  general.addConnections(thread_->driver().networkStats());
-  return {};
+  general.addConnections(thread.driver().networkStats());
 }
 
 }  // namespace klamm::consumer

@@ -1,16 +1,24 @@
 #include "consumer/application/network_consumer.h"
 
 #include <klamm/detail/cancellation.h>
+#include <klamm/serializer.h>
 
 #include <algorithm>
+#include <chrono>
 #include <exception>
+#include <optional>
 #include <set>
+#include <stop_token>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/time_limit.h"
 #include "client/config/config_table.h"
-#include "consumer/application/guard.h"
+#include "client/errors/cause.h"
+#include "consumer/application/metrics.h"
+#include "consumer/application/queries.h"
 #include "consumer/common/first_exception.h"
+#include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {
 namespace {
@@ -30,7 +38,59 @@ Error checkTransactionInput(ConsumerShared& shared) {
   return {};
 }
 
+Error notAssigned(const TopicPartition& partition) {
+  return Error(ErrorCode::IllegalState, "no current assignment for partition " + partition.toString());
+}
+
 }  // namespace
+
+/// Detects the use of a consumer by a second thread, in a forked child, or after close().
+/// Reentrant, because listeners and callbacks call the consumer. Threading: create and destroy it on one thread.
+class NetworkConsumer::Guard {
+ public:
+  /// Also keeps a cancellation of the thread pending, unless the call `isCancellable`.
+  explicit Guard(NetworkConsumer& backend, bool isCancellable = false) : backend_(backend) {
+    if (!isCancellable) noCancel_.emplace();
+    if (!backend.owningProcess_.isCurrent()) [[unlikely]] {
+      error_ = forkedChildError();
+      return;
+    }
+    const std::thread::id self = std::this_thread::get_id();
+    std::thread::id noOwner{};
+    if (backend.user_.load(std::memory_order_relaxed) != self &&
+        !backend.user_.compare_exchange_strong(noOwner, self, std::memory_order_acquire)) {
+      error_ = Error(ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads");
+      return;
+    }
+    ++backend.depth_;
+    entered_ = true;
+    if (backend.closing_.isClosed())
+      error_ = Error(ErrorCode::Closed, "this consumer has already been closed");
+    else if (backend.shared_->failed.load(std::memory_order_acquire))
+      error_ = backend.shared_->failure;
+  }
+  ~Guard() {
+    if (!entered_ || --backend_.depth_ != 0) return;
+    // Any call may have made work for poll(), or left some.
+    if (!std::exchange(backend_.skipsRearm_, false) && backend_.ready_) backend_.rearm();
+    backend_.user_.store({}, std::memory_order_release);
+  }
+  Guard(const Guard&) = delete;
+  Guard& operator=(const Guard&) = delete;
+  /// Returns true if this thread may use the consumer's state, even if the consumer is closed or has failed.
+  [[nodiscard]] bool entered() const noexcept { return entered_; }
+  /// Returns the error that the call must fail with, if any.
+  [[nodiscard]] const Error& error() const noexcept { return error_; }
+  [[nodiscard]] static Error forkedChildError() {
+    return {ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there"};
+  }
+
+ private:
+  std::optional<detail::CancellationGuard> noCancel_;
+  NetworkConsumer& backend_;
+  bool entered_ = false;
+  Error error_;
+};
 
 NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
                                  std::unique_ptr<DriverThread> thread)
@@ -42,7 +102,8 @@ NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<Cons
       commits_(settings_, *shared_, link_, membership_),
       autoCommit_(settings_, *shared_, commits_),
       reconciler_(settings_, shared_, link_, commits_, autoCommit_, membership_),
-      closing_(settings_, *shared_, link_, commits_, reconciler_) {}
+      closing_(settings_, *shared_, link_, commits_, reconciler_),
+      collector_(settings_, *shared_, *thread_, link_, unfinished_) {}
 
 void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
   const detail::CancellationGuard noCancel;
@@ -155,7 +216,7 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
 Error NetworkConsumer::unsubscribe() {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
+  if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
   FirstException thrown;
   // The listener can still commit.
   thrown.run([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
@@ -239,6 +300,658 @@ Error NetworkConsumer::extendRevocation(RevocationToken& out) {
   return guard.error() ? guard.error() : reconciler_.extendRevocation(out);
 }
 
+// ---- polling --------------------------------------------------------------------------------------------------------
+
+void NetworkConsumer::notePoll(TimePoint now) noexcept {
+  const auto at = now.time_since_epoch().count();
+  if (at > shared_->lastPoll.load(std::memory_order_relaxed)) shared_->lastPoll.store(at, std::memory_order_relaxed);
+}
+
+Error NetworkConsumer::checkPollInterval(TimePoint now, Millis& timeout) {
+  const TimePoint last = shared_->polledAt();
+  if (!pollIntervalCheck_ && (now < last || now - last < settings_.group.maxPollInterval)) return {};
+  if (!pollIntervalCheck_) {
+    auto check = std::make_shared<AwaitedResult<void>>();
+    link_.call([done = link_.completionOf(check)](ConsumerDriver& driver) {
+      driver.run();
+      done({});
+    });
+    pollIntervalCheck_ = std::move(check);
+  }
+  const Millis wait = timeout == Millis(0) ? timeout : std::max(timeout, kResultGracePeriod);
+  const Result<void> judged = link_.await(*pollIntervalCheck_, after(clock_.now(), wait));
+  timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
+  if (!judged) {
+    const MutexLock lock(shared_->mutex);
+    // The membership's timer has usually noticed the gap already.
+    if (judged.error().code() != ErrorCode::RequestTimedOut || !shared_->lossIsUnreported()) return judged.error();
+  }
+  pollIntervalCheck_.reset();
+  return {};
+}
+
+Duration NetworkConsumer::idlePollInterval() const noexcept {
+  return std::max<Duration>(settings_.group.maxPollInterval / 3, Millis(1));
+}
+
+NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
+  PollWork work{.now = now, .isPollable = shared_->subscriptions.type() != SubscriptionType::None};
+  const auto runAgainBy = [&work](TimePoint when) { work.due = std::min(work.due, when); };
+  if (closing_.isClosed() || shared_->failed) {
+    runAgainBy(kNow);
+    return work;
+  }
+  if (pollIntervalCheck_ && !closing_.needsPoll()) {
+    if (pollIntervalCheck_->result) runAgainBy(kNow);
+    return work;
+  }
+  runAgainBy(shared_->polledAt() + idlePollInterval());
+  if (closing_.needsPoll()) {
+    runAgainBy(closing_.dueAt(*shared_));
+    return work;
+  }
+  work.readsRecords = !reconciler_.holdsRecords() && !shared_->holdsForRejoin();
+  const bool grantsPermission = work.readsRecords && shared_->subscriptions.awaitsPoll();
+  const bool hasResults = !shared_->completedCommits.empty() || !shared_->errors.empty();
+  const TimePoint eventsDue = grantsPermission || hasResults ? kNow : reconciler_.dueAt(*shared_);
+  work.runsEvents = eventsDue <= now || link_.isRunDue();
+  runAgainBy(eventsDue);
+  if (link_.isRunDue()) runAgainBy(now + settings_.group.retryBackoff);
+  if (work.readsRecords && reconciler_.isIdle()) {
+    work.commits = autoCommit_.mayCommit(*shared_, now);
+    runAgainBy(autoCommit_.dueAt(*shared_));
+  }
+  if (!work.isPollable) work.due = wasPollable_ ? kNow : kNever;
+  return work;
+}
+
+NetworkConsumer::PollWork NetworkConsumer::beginPass(TimePoint now, std::uint64_t& changes) {
+  const TimePoint last = shared_->polledAt();
+  notePoll(now);
+  const MutexLock lock(shared_->mutex);
+  // In a fast loop, the coarse clock has usually not moved.
+  if (now > last) shared_->metrics.pollGap.add(last == TimePoint() ? Duration::zero() : now - last, now);
+  changes = shared_->changes;
+  const PollWork work = nextWork(now);
+  wasPollable_ = work.isPollable;
+  return work;
+}
+
+NetworkConsumer::PollWork NetworkConsumer::remainingWork(TimePoint now) const {
+  const MutexLock lock(shared_->mutex);
+  return nextWork(now);
+}
+
+Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
+  const Guard guard(*this, /*isCancellable=*/true);
+  if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();  // a failed consumer can close
+  if (Error error = checkTimeout(timeout)) return error;
+  if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
+  collector_.putBackDropped();
+  unfinished_.forget();
+  hasOnlyTaken_ = options.onlyTakes;
+  skipsRearm_ = options.onlyTakes && depth_ == 1;
+  const bool rearms = ready_ && !options.onlyTakes;
+  const TimePoint begun = rearms ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
+  if (rearms) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
+  if (closing_.needsPoll()) {
+    const detail::CancellationGuard noCancel;
+    notePoll(clock_.now());
+    if (!options.onlyTakes) closing_.run(deadlineOf(timeout));
+    return {};
+  }
+  if (options.stop.stop_requested()) return {};
+  if (membership_.hasAssignment || pollIntervalCheck_) {  // the partitions may be lost
+    if (Error error = checkPollInterval(begun, timeout))
+      return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
+  }
+  std::uint64_t changes = 0;
+  PollWork work = beginPass(begun, changes);
+  if (!work.isPollable)
+    return Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics or assigned any partitions");
+  if (options.onlyTakes) return work.runsEvents ? Error() : perform(work, out, options);
+  // The fast path uses the coarse clock, because reading the precise one takes a sixth of the time of a single-record
+  // poll. We need the precise time if listeners or callbacks will run.
+  if (work.runsEvents) notePoll(work.now = clock_.now());
+  if (Error error = perform(work, out, options); error || !out.partitions.empty()) return error;
+  if (!work.runsEvents) notePoll(work.now = clock_.now());
+  return awaitProgress(work.now, after(work.now, timeout), changes, out, options);
+}
+
+Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uint64_t changes,
+                                     detail::FetchedRecords& out, const detail::PollOptions& options) {
+  const std::stop_callback onStop(options.stop, [shared = shared_.get()] {
+    const MutexLock lock(shared->mutex);
+    shared->notify();
+  });
+  const auto hasNewHold = [this] {
+    const MutexLock lock(shared_->mutex);
+    return shared_->subscriptions.takeNewHold();
+  };
+  // A listener's own poll() may have begun a silence check, which the next poll() continues.
+  while (now < deadline && !closing_.endsPoll() && !pollIntervalCheck_ && !options.stop.stop_requested() &&
+         !hasNewHold()) {
+    if (Error error = link_.waitForChange(changes, std::min(deadline, remainingWork(now).due))) return error;
+    detail::cancellationPoint();  // a cancelled thread would take records and never process them
+    now = clock_.now();
+    if (Error error = perform(beginPass(now, changes), out, options); error || !out.partitions.empty()) return error;
+  }
+  return {};
+}
+
+Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options) {
+  if (Error error = link_.takeWakeup()) return error;
+  if (work.runsEvents) {
+    if (Error error = runEvents(work.now)) return error;
+    if (options.maxRecords > 0) detail::cancellationPoint();  // a listener may have taken long
+    work = remainingWork(work.now);
+  }
+  if (work.commits) autoCommit_.commitIfDue(work.now);
+  return work.readsRecords ? collector_.collect(out, options) : Error();
+}
+
+Error NetworkConsumer::runEvents(TimePoint now) {
+  const detail::CancellationGuard noCancel;
+  const auto takeError = [this] {
+    const MutexLock lock(shared_->mutex);
+    return shared_->takeError();
+  };
+  commits_.runCallbacks();
+  reconciler_.takeJoinRequest();
+  while (!closing_.endsPoll() && reconciler_.advance(now)) {
+  }
+  if (Error error = takeError(); error || closing_.endsPoll()) return error;
+  if (reconciler_.holdsRecords()) {
+    if (link_.isRunDue()) link_.postRun();
+    return {};
+  }
+  link_.permit(FetchPermission::Records);  // only now, because the listener may have set the positions
+  return takeError();
+}
+
+// ---- the descriptor for event loops ---------------------------------------------------------------------------------
+
+Error NetworkConsumer::readyDescriptor(int& out) {
+  const Guard guard(*this);
+  if (!guard.entered()) return guard.error();
+  if (!ready_) {
+    ready_ = std::make_shared<ReadySignal>();
+    shared_->ready.store(ready_.get());
+  }
+  out = ready_->descriptor();
+  return {};
+}
+
+/// Holds the lock throughout, so that a change is either seen here or signals afterwards.
+void NetworkConsumer::rearm() noexcept {
+  const MutexLock lock(shared_->mutex);
+  const PollWork work = nextWork(clock_.now());
+  const bool hasRecords = work.readsRecords && FetchCollector::hasWork(*shared_);
+  const TimePoint due = hasRecords ? kNow : std::min(work.due, readyBy_);
+  const bool listens = work.isPollable || closing_.hasBegun();
+  shared_->loopIsWaiting = listens && due != kNow;
+  ready_->readyAt(due);
+  // wakeup() takes no lock, so its signal may have just been overwritten.
+  if (work.isPollable && !closing_.hasBegun() && shared_->wakeupRequested.load()) ready_->readyAt(kNow);
+}
+
+// ---- commits --------------------------------------------------------------------------------------------------------
+
+Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
+  const auto abandoned = std::make_shared<std::atomic<bool>>(false);
+  const auto awaited =
+      commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
+  const TimePoint end = link_.withGrace(deadline);
+  const Result<void> result = link_.await(*awaited, end);
+  if (end > deadline) *abandoned = true;  // as in Java, a commit with no time left is still sent once
+  return result ? Error() : result.error();
+}
+
+Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
+  if (Error error = checkHasGroup()) return error;
+  if (closing_.abandonsRecords()) {
+    return Error(ErrorCode::CommitFailed,
+                 "offsets were not committed, because the consumer is closing with records that may be unprocessed");
+  }
+  collector_.putBackDropped();
+  if (!offsets) {
+    unfinished_.finishAll();
+    const MutexLock lock(shared_->mutex);
+    offsets = shared_->subscriptions.allConsumed();
+  }
+  for (const auto& [partition, offset] : *offsets) {
+    if (offset.offset < 0)
+      return Error(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
+  }
+  unfinished_.finishUpTo(*offsets);
+  return {};
+}
+
+Error NetworkConsumer::runCommitCallbacks() {
+  commits_.runCallbacks();
+  return closing_.isClosed() ? Error(ErrorCode::Closed, "a commit callback has closed the consumer") : Error();
+}
+
+Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
+  const TimePoint deadline = deadlineOf(timeout);
+  if (Error error = prepareCommit(offsets)) return error;
+  if (Error error = runCommitCallbacks()) return error;
+  Error error = offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline);
+  if (error.code() != ErrorCode::Wakeup) commits_.runCallbacks();  // a callback's exception would swallow the wakeup
+  return error;
+}
+
+Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  // Callbacks that commit again must not nest.
+  if (Error error = depth_ == 1 ? runCommitCallbacks() : Error()) return error;
+  if (Error error = prepareCommit(offsets)) return error;
+  auto due = std::make_shared<CompletedCommit>(CompletedCommit{std::move(callback), *offsets, {}});
+  auto done = [shared = shared_.get(), due](const Error& error) {
+    const MutexLock lock(shared->mutex);
+    due->error = error;
+    shared->completedCommits.push_back(std::move(*due));
+    shared->notify();
+  };
+  if (offsets->empty())
+    done(Error());
+  else
+    commits_.start({.offsets = std::move(*offsets), .deadline = deadlineOf(std::nullopt), .done = std::move(done)});
+  return {};
+}
+
+Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
+  if (Error error = prepareCommit(offsets)) return error;
+  return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
+    if (offsets->empty()) {
+      done({});
+      return;
+    }
+    commits_.start({.offsets = std::move(*offsets),
+                    .untilDeadline = true,
+                    .deadline = deadlineOf(timeout),
+                    .done = [this, done](const Error& error) { done(link_.withCause(error)); }});
+  });
+}
+
+// ---- positions ------------------------------------------------------------------------------------------------------
+
+Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata to) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
+  if (to.leaderEpoch.value_or(0) < 0) to.leaderEpoch.reset();
+  const auto cluster = thread_->metadata().snapshot();
+  const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
+  const MutexLock lock(shared_->mutex);
+  PartitionState* state = shared_->subscriptions.partitions().edit(partition);
+  if (state == nullptr) return notAssigned(partition);
+  // Inside a deserializer, the position is not up to date.
+  shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch},
+                              /*mayContinue=*/!collector_.isCollecting());
+  unfinished_.noteSeek(partition);
+  shared_->notify();  // the caller may be a deserializer, whose poll() is about to wait
+  return {};
+}
+
+Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kind kind) {
+  const MutexLock lock(shared_->mutex);
+  auto& subscriptions = shared_->subscriptions;
+  const TopicPartitions wanted = partitions.empty() ? subscriptions.assigned() : partitions;
+  for (const TopicPartition& partition : wanted) {
+    if (subscriptions.partitions().find(partition) == nullptr) return notAssigned(partition);
+  }
+  for (const TopicPartition& partition : wanted) {
+    subscriptions.seek(*subscriptions.partitions().edit(partition), kind);
+    unfinished_.noteSeek(partition);
+  }
+  return {};
+}
+
+Error NetworkConsumer::seekToBeginning(const TopicPartitions& partitions) {
+  const Guard guard(*this);
+  return guard.error() ? guard.error() : reset(partitions, ResetPolicy::Kind::Earliest);
+}
+
+Error NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
+  const Guard guard(*this);
+  return guard.error() ? guard.error() : reset(partitions, ResetPolicy::Kind::Latest);
+}
+
+Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
+  const TimePoint deadline = deadlineOf(timeout);
+  collector_.putBackDropped();  // the application may commit the result
+  for (;;) {
+    std::uint64_t seen = 0;
+    {
+      const MutexLock lock(shared_->mutex);
+      seen = shared_->changes;
+      const PartitionState* state = shared_->subscriptions.partitions().find(partition);
+      if (state == nullptr)
+        return Error(ErrorCode::IllegalState,
+                     "you can only check the position for partitions assigned to this consumer");
+      if (state->phase == PartitionState::Phase::Fetching) {
+        out = state->position.offset;
+        return {};
+      }
+      if (Error error = shared_->takeError()) return error;
+    }
+    link_.permit(FetchPermission::Position);
+    if (clock_.now() >= deadline) {
+      const std::string cause = client::whyMissing(*thread_->metadata().snapshot(), partition);
+      return link_.withCause({ErrorCode::RequestTimedOut, "no position for " + partition.toString() + " yet" +
+                                                              (cause.empty() ? "" : ": " + cause)});
+    }
+    if (Error error = link_.waitForChange(seen, deadline)) return error;
+  }
+}
+
+Error NetworkConsumer::positions(OffsetMap& out) {
+  const Guard guard(*this);
+  if (!guard.error()) out = positions();
+  return guard.error();
+}
+
+Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused) {
+  const MutexLock lock(shared_->mutex);
+  for (const TopicPartition& partition : partitions) {
+    if (shared_->subscriptions.partitions().find(partition) == nullptr) return notAssigned(partition);
+  }
+  for (const TopicPartition& partition : partitions) {
+    PartitionState& state = *shared_->subscriptions.partitions().edit(partition);
+    if (std::exchange(state.paused, paused) && !paused) shared_->subscriptions.suspend(state);
+  }
+  return {};
+}
+
+Error NetworkConsumer::pause(const TopicPartitions& partitions) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = setPaused(partitions, true)) return error;
+  link_.continueFetching();  // records buffered for paused partitions no longer block fetches
+  return {};
+}
+
+Error NetworkConsumer::resume(const TopicPartitions& partitions) {
+  const Guard guard(*this);
+  return guard.error() ? guard.error() : setPaused(partitions, false);
+}
+
+Error NetworkConsumer::paused(TopicPartitions& out) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  out.clear();
+  const MutexLock lock(shared_->mutex);
+  for (const auto& [partition, state] : shared_->subscriptions.partitions()) {
+    if (state.paused) out.push_back(partition);
+  }
+  return {};
+}
+
+Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional<std::int64_t>& out) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  out.reset();
+  const auto requested = std::make_shared<const TopicPartition>(partition);
+  {
+    const MutexLock lock(shared_->mutex);
+    const PartitionState* state = shared_->subscriptions.partitions().find(partition);
+    if (state == nullptr) return notAssigned(partition);
+    out = state->lag(settings_.fetch.readCommitted);
+    if (state->knowsEnd(settings_.fetch.readCommitted) || state->endLookUp.isOpen()) return {};
+    shared_->subscriptions.partitions().mark(*state).endLookUp.begin(requested);
+  }
+  // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
+  // up so that a later call can return the lag.
+  link_.call([requested](ConsumerDriver& driver) { driver.lookUpEnd(requested); });
+  return {};
+}
+
+// ---- topics ---------------------------------------------------------------------------------------------------------
+
+Error NetworkConsumer::partitionsFor(const std::string& topic, Timeout timeout, std::vector<PartitionInfo>& out) {
+  PartitionsByTopic found;
+  if (Error error = describeTopics(topic, timeout, found)) return error;
+  out = std::move(found[topic]);
+  return {};
+}
+
+Error NetworkConsumer::listTopics(Timeout timeout, PartitionsByTopic& out) { return describeTopics({}, timeout, out); }
+
+Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
+  const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint end = link_.withGrace(deadline);
+  if (only && end == deadline) {  // there is no time to ask the driver
+    out = {{*only, thread_->metadata().snapshot()->partitionInfos(*only)}};
+    if (!out.at(*only).empty()) return {};
+  }
+  const ExponentialBackoff backoff{settings_.group.retryBackoff, settings_.group.retryBackoffMax};
+  for (std::int64_t attempts = 1;; ++attempts) {
+    auto found = link_.call<PartitionsByTopic>(end, [only, deadline](ConsumerDriver& driver, auto done) {
+      driver.describeTopics(only, deadline, std::move(done));
+    });
+    if (found) {
+      out = std::move(*found);
+      return {};
+    }
+    if (!found.error().retriable()) return found.error();
+    const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + backoff.after(attempts));
+    for (std::uint64_t seen = 0; clock_.now() < again;) {
+      if (Error error = link_.waitForChange(seen, again)) return error;
+    }
+    if (clock_.now() >= deadline)
+      return Error(ErrorCode::RequestTimedOut, "no metadata arrived in time: " + found.error().message());
+  }
+}
+
+// ---- lookups, blocking or with a callback ---------------------------------------------------------------------------
+
+template <class Query, class Offset>
+Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartition, Offset>& to) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
+  if (query.refusal) return query.refusal;
+  const TimePoint deadline = deadlineOf(timeout);
+  Result<typename Query::Found> found;
+  if (!query.targets.empty()) {
+    found = link_.call<typename Query::Found>(link_.withGrace(deadline),
+                                              [query = std::move(query), deadline](ConsumerDriver& driver, auto done) {
+                                                query.start(driver, deadline, std::move(done));
+                                              });
+  }
+  if (!found) return found.error();
+  to.clear();
+  storeFound(std::move(*found), to);
+  return {};
+}
+
+template <class Query, class Offset>
+Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offset>& to) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
+  if (query.refusal) return query.refusal;
+  const auto offsets = std::make_shared<std::map<TopicPartition, Offset>>();
+  auto report = [offsets, callback = std::move(to)](const Error& error) {
+    if (error) offsets->clear();
+    if (callback) callback(std::move(*offsets), error);
+  };
+  return shared_->callbacks.track(std::move(report), thread_->log(), [&](const DoneCallback& done) {
+    if (query.targets.empty()) {
+      done({});
+      return;
+    }
+    auto onFound = [this, offsets, done](Result<typename Query::Found> found) {
+      if (!found) return done(link_.withCause(found.error()));
+      storeFound(std::move(*found), *offsets);
+      done({});
+    };
+    link_.call([query = std::move(query), deadline = deadlineOf(timeout), onFound](ConsumerDriver& driver) {
+      query.start(driver, deadline, onFound);
+    });
+  });
+}
+
+Error NetworkConsumer::committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) {
+  return lookUp(CommittedQuery{partitions, checkHasGroup()}, timeout, out);
+}
+
+Error NetworkConsumer::committedAsync(const TopicPartitions& partitions, Timeout timeout,
+                                      LookupCallback<OffsetAndMetadata> callback) {
+  return lookUp(CommittedQuery{partitions, checkHasGroup()}, timeout, callback);
+}
+
+Error NetworkConsumer::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
+                                        std::map<TopicPartition, std::int64_t>& out) {
+  return lookUp(edgeQuery(partitions, protocol::kEarliestTimestamp), timeout, out);
+}
+
+Error NetworkConsumer::beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
+                                             LookupCallback<std::int64_t> callback) {
+  return lookUp(edgeQuery(partitions, protocol::kEarliestTimestamp), timeout, callback);
+}
+
+Error NetworkConsumer::endOffsets(const TopicPartitions& partitions, Timeout timeout,
+                                  std::map<TopicPartition, std::int64_t>& out) {
+  return lookUp(edgeQuery(partitions, protocol::kLatestTimestamp), timeout, out);
+}
+
+Error NetworkConsumer::endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
+                                       LookupCallback<std::int64_t> callback) {
+  return lookUp(edgeQuery(partitions, protocol::kLatestTimestamp), timeout, callback);
+}
+
+Error NetworkConsumer::offsetsForTimes(const OffsetTargets& times, Timeout timeout,
+                                       std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& out) {
+  return lookUp(timeQuery(times), timeout, out);
+}
+
+Error NetworkConsumer::offsetsForTimesAsync(const OffsetTargets& times, Timeout timeout,
+                                            LookupCallback<std::optional<OffsetAndTimestamp>> callback) {
+  return lookUp(timeQuery(times), timeout, callback);
+}
+
+Error NetworkConsumer::partitionsForAsync(const std::string& topic, Timeout timeout,
+                                          LookupCallback<PartitionInfo> callback) {
+  return lookUp(TopicQuery{{topic}}, timeout, callback);
+}
+
+// ---- metrics --------------------------------------------------------------------------------------------------------
+
+/// Takes no Guard, because any thread may call it.
+Error NetworkConsumer::metrics(Metrics& out) {
+  if (!owningProcess_.isCurrent()) return Guard::forkedChildError();
+  addConsumerMetrics(settings_, *shared_, *thread_, out);
+  return {};
+}
+
+// ---- for consumeTransformProduce() ----------------------------------------------------------------------------------
+
+Millis NetworkConsumer::maxPollInterval() const noexcept {
+  return std::chrono::duration_cast<Millis>(settings_.group.maxPollInterval);
+}
+
+Error NetworkConsumer::holdForTransactions(bool holds) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  const MutexLock lock(shared_->mutex);
+  shared_->holdsForTransactions = holds;
+  shared_->subscriptions.holdResets(holds);
+  return {};
+}
+
+Error NetworkConsumer::heldResets(OffsetMap& out) {
+  const Guard guard(*this);
+  if (!guard.error()) out = heldResets();
+  return guard.error();
+}
+
+Error NetworkConsumer::releaseResets(const OffsetMap& committed) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  const MutexLock lock(shared_->mutex);
+  shared_->subscriptions.releaseResets(committed);
+  return {};
+}
+
+// ---- for the parallel consumer --------------------------------------------------------------------------------------
+
+OffsetMap NetworkConsumer::positions() const {
+  const MutexLock lock(shared_->mutex);
+  return shared_->subscriptions.allConsumed();
+}
+
+void NetworkConsumer::holdResets() {
+  const MutexLock lock(shared_->mutex);
+  shared_->subscriptions.holdResets(true);
+}
+
+OffsetMap NetworkConsumer::heldResets() const {
+  const MutexLock lock(shared_->mutex);
+  return shared_->holdsForRejoin() ? OffsetMap() : shared_->subscriptions.heldResets();
+}
+
+BootTime NetworkConsumer::sessionRenewedAt() const {
+  const MutexLock lock(shared_->mutex);
+  return shared_->lossIsUnreported() ? BootTime::min() : shared_->sessionRenewedAt;
+}
+
+std::map<TopicPartition, std::int64_t> NetworkConsumer::fetchedBytes() const {
+  std::map<TopicPartition, std::int64_t> bytes;
+  const MutexLock lock(shared_->mutex);
+  for (const auto& fetched : shared_->fetched) {
+    const FetchedSource& source = fetched->source();
+    if (shared_->subscriptions.partitions().find(source.partition, source.incarnation) != nullptr)
+      bytes[*source.partition] += static_cast<std::int64_t>(fetched->memoryInBytes());
+  }
+  return bytes;
+}
+
+void NetworkConsumer::setFetchLimit(std::int32_t partitionBytes) {
+  collector_.disableDecompressionHelper();  // the limit does not cover its memory
+  {
+    const MutexLock lock(shared_->mutex);
+    if (!shared_->subscriptions.setFetchLimit(partitionBytes)) return;
+  }
+  link_.postRun();
+}
+
+void NetworkConsumer::discardFetched(const TopicPartition& partition) {
+  {
+    const MutexLock lock(shared_->mutex);
+    PartitionState* state = shared_->subscriptions.partitions().edit(partition);
+    if (state == nullptr || !state->hasPosition()) return;
+    SubscriptionState::refetch(*state);
+    std::erase_if(shared_->fetched, [&](const auto& one) { return *one->source().partition == partition; });
+  }
+  link_.postRun();
+}
+
+void NetworkConsumer::alwaysResetToEarliest(const std::string& topic) {
+  const MutexLock lock(shared_->mutex);
+  shared_->subscriptions.alwaysResetToEarliest(topic);
+}
+
+bool NetworkConsumer::keepMembership(TimePoint now) {
+  notePoll(now);
+  const MutexLock lock(shared_->mutex);
+  return !shared_->lossIsUnreported();
+}
+
 // ---- closing --------------------------------------------------------------------------------------------------------
 
 Error NetworkConsumer::close(const CloseOptions& options) {
@@ -255,7 +968,7 @@ Error NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback call
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
   if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/false)) return error;
-  putBackDropped();
+  collector_.putBackDropped();
   unfinished_.finishAll();
   if (callback) closing_.whenClosed(std::move(callback));
   return {};

@@ -20,15 +20,15 @@
 #include "consumer/application/close_sequence.h"
 #include "consumer/application/commit_sender.h"
 #include "consumer/application/driver_link.h"
+#include "consumer/application/fetch_collector.h"
 #include "consumer/application/reconciler.h"
 #include "consumer/common/unfinished_records.h"
-#include "consumer/fetch/decompression_helper.h"
 #include "consumer/state/consumer_shared.h"
 #include "consumer/state/settings.h"
 
 namespace klamm::consumer {
 
-/// Implements ConsumerBackend. Validates the calls and takes records from the buffer. Its parts keep the other state.
+/// Implements ConsumerBackend. Validates the calls and runs the loop of poll(). Its parts keep most of the state.
 ///
 /// Threading: one thread at a time, enforced by Guard; any thread may call wakeup() and metrics(). ConsumerShared holds
 /// the state shared with the driver. Its mutex is never held during a listener, callback or wait.
@@ -115,7 +115,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Overrides auto.offset.reset for one topic.
   void alwaysResetToEarliest(const std::string& topic);
   /// Resets a position that is out of range to the start of the log, unless auto.offset.reset is none.
-  void resetOutOfRangeToEarliest() noexcept { resetsToEarliest_ = true; }
+  void resetOutOfRangeToEarliest() noexcept { collector_.resetOutOfRangeToEarliest(); }
   /// Counts as a poll for max.poll.interval.ms. Returns false if the partitions are already lost.
   [[nodiscard]] bool keepMembership(TimePoint now);
 
@@ -130,23 +130,15 @@ class NetworkConsumer final : public detail::ConsumerBackend {
     bool readsRecords = false;  ///< no rebalance holds them back
     TimePoint due = kNever;     ///< the time of the next work other than records, unless the driver reports a change
   };
-  /// The first entry of the buffer that poll() would read or free.
-  struct NextFetched {
-    FetchBuffer::iterator at;
-    bool isStale = false;  ///< revoked, or invalidated by a seek
-  };
 
-  // poll() and its parts: poll.cc
+  // poll() and its parts.
   /// Decides what poll() does, how long it waits, and when the descriptor for event loops is readable.
   [[nodiscard]] PollWork nextWork(TimePoint now) const KLAMM_REQUIRES(shared_->mutex);
   /// Records a poll, and returns its work. Sets `changes` to the count that a wait after this pass starts from.
   [[nodiscard]] PollWork beginPass(TimePoint now, std::uint64_t& changes);
   [[nodiscard]] PollWork remainingWork(TimePoint now) const;
   void notePoll(TimePoint now) noexcept;
-  /// Returns TimePoint() before the first poll.
-  [[nodiscard]] TimePoint lastPoll() const noexcept {
-    return TimePoint(Duration(shared_->lastPoll.load(std::memory_order_relaxed)));
-  }
+
   [[nodiscard]] Error perform(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options);
   /// Makes a pass after each change, until a position advances or the poll has to end.
   [[nodiscard]] Error awaitProgress(TimePoint now, TimePoint deadline, std::uint64_t changes,
@@ -157,17 +149,6 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error checkPollInterval(TimePoint now, Millis& timeout);
   /// Returns the longest time that may pass between two polls while the consumer is idle.
   [[nodiscard]] Duration idlePollInterval() const noexcept;
-  /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
-  [[nodiscard]] Error drain(detail::FetchedRecords& out, const detail::PollOptions& options);
-  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
-                                  FetchedPartition*& fetched);
-  void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
-  /// Puts back the result of the last asyncPoll() if it was destroyed unread. Call it before reading a position.
-  void putBackDropped() noexcept;
-  [[nodiscard]] NextFetched nextFetched(FetchBuffer::iterator from) const KLAMM_REQUIRES(shared_->mutex);
-  [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_->mutex);
-  [[nodiscard]] bool advancePosition(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);
-  [[nodiscard]] Error damage(const FetchedPartition& fetched, Error error);
 
   /// Sets the descriptor for event loops to the time of the next work.
   void rearm() noexcept;
@@ -203,17 +184,15 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Reconciler reconciler_;
   CloseSequence closing_;
   UnfinishedRecords unfinished_;
-  DecompressionHelper helper_{[this](net::Task task) { thread_->post(std::move(task)); }};
+  FetchCollector collector_;
 
   std::atomic<std::thread::id> user_{};
   int depth_ = 0;               ///< nesting depth of calls from listeners and callbacks
-  bool draining_ = false;       ///< poll() is reading from the buffer, so a deserializer must not clear it
   bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
   bool skipsRearm_ = false;     ///< for the current call; see PollOptions::onlyTakes
   bool hasOnlyTaken_ = false;   ///< in the last poll(), so only the binding knows if those records are finished
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<AwaitedResult<void>> pollIntervalCheck_;  ///< see checkPollInterval()
-  bool resetsToEarliest_ = false;
 };
 
 /// Returns null and sets `error` if the configuration is invalid.

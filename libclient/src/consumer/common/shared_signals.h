@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/mutex.h"
 #include "base/ready_signal.h"
 #include "client/pending_callbacks.h"
@@ -30,6 +31,10 @@ struct SharedSignals {
   std::atomic<bool> failed{false};  ///< the I/O thread has stopped after an exception
   Error failure;                    ///< constant once `failed` is set
 
+  /// Returns the time of the last pass of poll(), or TimePoint() before the first.
+  [[nodiscard]] TimePoint polledAt() const noexcept {
+    return TimePoint(Duration(lastPoll.load(std::memory_order_relaxed)));
+  }
   /// Ends the application's current and later calls with a fatal error.
   void fail(const Error& error) KLAMM_EXCLUDES(mutex) {
     {

@@ -59,10 +59,6 @@ struct ShareConsumerShared : SharedSignals {
     errors.push_back(std::move(error));
     notify();
   }
-  /// Returns the time of the last pass of poll(), or TimePoint() before the first.
-  [[nodiscard]] TimePoint polledAt() const noexcept {
-    return TimePoint(Duration(lastPoll.load(std::memory_order_relaxed)));
-  }
 };
 
 }  // namespace klamm::consumer

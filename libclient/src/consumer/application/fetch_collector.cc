@@ -1,0 +1,212 @@
+#include "consumer/application/fetch_collector.h"
+
+#include <klamm/detail/cancellation.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "consumer/common/scope_exit.h"
+
+namespace klamm::consumer {
+namespace {
+
+/// Leaves a wakeup pending, because poll() may still return the records before the interrupted one.
+class PollInterruption final : public detail::Interruptible {
+ public:
+  PollInterruption(const DriverLink& link, const std::stop_token& stop) noexcept : link_(link), stop_(stop) {}
+  bool isInterrupted() const noexcept override { return link_.hasWakeup() || stop_.stop_requested(); }
+
+ private:
+  const DriverLink& link_;
+  const std::stop_token& stop_;
+};
+
+/// The first entry of the buffer that poll() would read or free.
+struct NextFetched {
+  FetchBuffer::iterator at;
+  bool isStale = false;  ///< revoked, or invalidated by a seek
+};
+
+NextFetched nextFetched(const ConsumerShared& shared, FetchBuffer::iterator from) KLAMM_REQUIRES(shared.mutex) {
+  for (; from != shared.fetched.end(); ++from) {
+    const FetchedSource& source = (*from)->source();
+    const PartitionState* state = shared.subscriptions.partitions().find(source.partition, source.incarnation);
+    if (state == nullptr) return {.at = from, .isStale = true};
+    // A reset to the end must not wait for resume(), because it would skip the records of the pause.
+    if (!state->paused || ((*from)->isBrokerError() && state->bufferedBytes == 0)) return {.at = from};
+  }
+  return {.at = from};
+}
+
+}  // namespace
+
+FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread,
+                               DriverLink& link, UnfinishedRecords& unfinished)
+    : settings_(settings), shared_(shared), link_(link), unfinished_(unfinished), helper_([&thread](net::Task task) {
+        thread.post(std::move(task));
+      }) {}
+
+bool FetchCollector::hasWork(ConsumerShared& shared) {
+  return nextFetched(shared, shared.fetched.begin()).at != shared.fetched.end();
+}
+
+FetchedPartition* FetchCollector::pickFetched(bool& freed) {
+  if (shared_.lossIsUnreported()) return nullptr;  // report the loss first; the records are stale
+  auto& fetched = shared_.fetched;
+  NextFetched next = nextFetched(shared_, fetched.begin());
+  for (; next.isStale; next = nextFetched(shared_, fetched.erase(next.at))) freed = true;
+  return next.at == fetched.end() ? nullptr : next.at->get();
+}
+
+bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
+  PartitionState* state =
+      shared_.subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
+  if (state == nullptr) return false;
+  SubscriptionState::consumed(*state, fetched.position(), fetched.epoch());
+  if (const auto lag = state->lag(settings_.fetch.readCommitted))
+    shared_.metrics.lag.add(static_cast<double>(*lag), shared_.polledAt());
+  if (!fetched.drained()) return true;
+  state->bufferedBytes -= std::min(state->bufferedBytes, fetched.sizeInBytes());
+  auto& buffer = shared_.fetched;
+  buffer.erase(std::find_if(buffer.begin(), buffer.end(), [&](const auto& one) { return one.get() == &fetched; }));
+  freed = true;
+  return true;
+}
+
+Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
+  isCollecting_ = true;
+  const PollInterruption call(link_, options.stop);
+  detail::RecordDecoder* const decoder = options.decoder;
+  std::optional<detail::CancellationGuard> noCancel;
+  if (decoder != nullptr) {
+    decoder->caller = &call;
+    noCancel.emplace();
+  }
+  const ScopeExit collected([this, decoder] {
+    isCollecting_ = false;
+    if (decoder != nullptr) decoder->caller = nullptr;
+  });
+  FetchedPartition* fetched = nullptr;
+  try {
+    Error error = takeFetched(out, options, fetched);
+    KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
+    if (options.isAsync) unfinished_.track(out);
+    // The record stays buffered. If it is really bad, the next poll says so.
+    if (error.code() == ErrorCode::SerializationFailed && call.isInterrupted()) error = link_.takeWakeup();
+    return error;
+  } catch (...) {
+    putBack(out.partitions, fetched);
+    throw;
+  }
+}
+
+/// Restores the positions of records that were taken but will not reach the application.
+void FetchCollector::putBack(const std::vector<detail::PartitionRun>& unseen,
+                             const FetchedPartition* interrupted) noexcept {
+  {
+    const MutexLock lock(shared_.mutex);
+    auto& subscriptions = shared_.subscriptions;
+    if (interrupted != nullptr) {
+      const FetchedSource& source = interrupted->source();
+      if (PartitionState* state = subscriptions.partitions().edit(source.partition, source.incarnation))
+        subscriptions.startAt(*state, Position(state->position), false);
+    }
+    for (const detail::PartitionRun& one : unseen) {
+      PartitionState* state = subscriptions.partitions().edit(*one.partition);
+      if (state != nullptr && state->hasPosition() && one.from < state->position.offset)
+        subscriptions.startAt(*state, {one.from, {}, state->position.leaderEpoch}, false);
+    }
+  }
+  link_.postRun();
+}
+
+void FetchCollector::putBackDropped() noexcept {
+  if (const auto dropped = unfinished_.takeDropped(); !dropped.empty()) putBack(dropped, nullptr);
+}
+
+Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
+                                  FetchedPartition*& fetched) {
+  // A grown response is handed out in pieces. A slow application could otherwise exceed max.poll.interval.ms.
+  const FetchSettings& fetch = settings_.fetch;
+  const std::size_t maxBytes = fetch.growthBudget > 0 ? static_cast<std::size_t>(fetch.partitionMaxBytes) : SIZE_MAX;
+  const std::size_t limit = std::min(settings_.maxPollRecords, options.maxRecords);
+  bool freed = false;
+  Error error;
+  for (bool isCut = false; out.count < limit && !error && !isCut;) {
+    {
+      const MutexLock lock(shared_.mutex);
+      fetched = pickFetched(freed);
+    }
+    if (fetched == nullptr) break;
+    FetchedPartition& taken = *fetched;
+    // Each partition's records must be contiguous. If a partition reappears after another, leave it for the next poll.
+    const auto& name = taken.source().partition;
+    const bool again = std::any_of(out.partitions.begin(), out.partitions.end(),
+                                   [&](const auto& one) { return one.partition == name; });
+    if (again && out.partitions.back().partition != name) break;
+    const std::size_t runs = out.runs.size();
+    const std::size_t partitions = out.partitions.size();
+    const std::size_t count = out.count;
+    const std::uint64_t bytes = taken.bytesTaken();
+    const Status status = taken.take(limit - count, out, options.decoder, maxBytes, &helper_);
+    bool current = false;
+    {
+      const MutexLock lock(shared_.mutex);
+      const std::uint64_t more = taken.bytesTaken() - bytes;
+      fetched = nullptr;
+      const bool hasMore = !taken.drained();
+      current = advancePosition(taken, freed);
+      isCut = current && hasMore && status;
+      if (current) {
+        shared_.metrics.bytes += more;
+        shared_.metrics.records += out.count - count;
+      }
+    }
+    if (!current) {  // the position has jumped meanwhile
+      out.runs.resize(runs);
+      out.partitions.resize(partitions);
+      out.count = count;
+    } else if (!status) {
+      if (!out.partitions.empty()) break;
+      error = handleError(taken, status.error());
+    } else if (again && out.partitions.size() > partitions) {
+      detail::PartitionRun last = std::move(out.partitions.back());
+      out.partitions.pop_back();
+      detail::PartitionRun& first = out.partitions.back();
+      first.runCount += last.runCount;
+      first.count += last.count;
+      first.next = std::move(last.next);
+    }
+  }
+  if (freed) link_.continueFetching();
+  return error;
+}
+
+Error FetchCollector::handleError(const FetchedPartition& fetched, Error error) {
+  {
+    const MutexLock lock(shared_.mutex);
+    auto& subscriptions = shared_.subscriptions;
+    PartitionState* state = subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
+    if (state == nullptr) return {};
+    if (error.code() == ErrorCode::OffsetOutOfRange &&
+        subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {
+      state->isOutOfRange = true;
+      subscriptions.requestReset(*state, resetsToEarliest_ ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
+                                                           : subscriptions.defaultReset(*state));
+      error = {};
+    } else if (fetched.isBrokerError()) {  // it may pass, so the next poll fetches again
+      const TimePoint retryAt = state->retryAt;
+      subscriptions.startAt(*state, Position(state->position), false);
+      subscriptions.suspend(*state);
+      state->retryAt = retryAt;
+    } else {
+      return error;  // it stays buffered, so every poll fails until the application seeks
+    }
+  }
+  link_.postRun();
+  return error;
+}
+
+}  // namespace klamm::consumer

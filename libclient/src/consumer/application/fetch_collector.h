@@ -1,0 +1,52 @@
+#pragma once
+// Takes fetched records out of the buffer for poll(), and advances the positions.
+
+#include <vector>
+
+#include "consumer/application/driver_link.h"
+#include "consumer/common/unfinished_records.h"
+#include "consumer/fetch/decompression_helper.h"
+
+namespace klamm::consumer {
+
+/// Holds ConsumerShared::mutex to choose an entry and to advance its position, but not while it reads the records.
+/// Threading: the application's thread. A deserializer may call the consumer during collect().
+class FetchCollector {
+ public:
+  FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread, DriverLink& link,
+                 UnfinishedRecords& unfinished);
+
+  /// Returns true if collect() would read an entry of the buffer, or free a stale one.
+  [[nodiscard]] static bool hasWork(ConsumerShared& shared) KLAMM_REQUIRES(shared.mutex);
+  /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
+  [[nodiscard]] Error collect(detail::FetchedRecords& out, const detail::PollOptions& options);
+  /// Returns true during collect(). The caller is then a deserializer, which must not clear the buffer.
+  [[nodiscard]] bool isCollecting() const noexcept { return isCollecting_; }
+  /// Puts back the result of the last asyncPoll() if it was destroyed unread. Call it before reading a position.
+  void putBackDropped() noexcept;
+
+  void disableDecompressionHelper() noexcept { helper_.disable(); }
+  void resetOutOfRangeToEarliest() noexcept { resetsToEarliest_ = true; }
+
+ private:
+  /// Points `fetched` at the entry that it is reading, so that the caller can put it back after an exception.
+  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
+                                  FetchedPartition*& fetched);
+  /// Returns the next entry to read, or null. Sets `freed` if it removes a stale one.
+  [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_.mutex);
+  /// Returns false if the position has jumped meanwhile. Destroys a drained entry, and then sets `freed`.
+  [[nodiscard]] bool advancePosition(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_.mutex);
+  /// Resets or fetches the partition again if the error calls for it. Returns what poll() must throw, if anything.
+  [[nodiscard]] Error handleError(const FetchedPartition& fetched, Error error);
+  void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
+
+  const ConsumerSettings& settings_;
+  ConsumerShared& shared_;
+  DriverLink& link_;
+  UnfinishedRecords& unfinished_;
+  DecompressionHelper helper_;
+  bool isCollecting_ = false;
+  bool resetsToEarliest_ = false;
+};
+
+}  // namespace klamm::consumer
