@@ -12,7 +12,8 @@ using detail::AdminBackend;
 
 c::AdminCall::AdminCall(klamm_admin& admin, const klamm_admin_options_t* given) : backend_(*admin.backend) {
   if (given != nullptr) throwIfError(readSized(given, given_));
-  if (given_.queue != nullptr || given_.done != nullptr) state_->reply.emplace(given_.queue, given_.done, given_.user);
+  if (given_.queue != nullptr || given_.done != nullptr)
+    state_->completion.emplace(given_.queue, given_.done, given_.user);
   auto ticket = admin.calls->begin();
   if (!ticket) throwError(ticket.error());
   state_->ticket = std::move(*ticket);
@@ -27,8 +28,8 @@ void c::AdminCall::refuseFlags(const klamm_admin_options_t& options) {
 
 Error c::AdminCall::await(std::function<Error()> finish) {
   state_->isStarted = true;
-  if (state_->reply) {
-    state_->reply->finishWith(std::move(finish));
+  if (state_->completion) {
+    state_->completion->finishWith(std::move(finish));
     state_->arrive();
     return {};
   }
@@ -40,14 +41,14 @@ Error c::AdminCall::await(std::function<Error()> finish) {
 }
 
 c::AdminCall::State::~State() {
-  if (!isStarted) reply.reset();
+  if (!isStarted) completion.reset();
   while (missing > 0) arrive();
 }
 
 void c::AdminCall::State::arrive() noexcept {
   if (--missing != 0) return;
   ticket.reset();
-  if (reply) (*reply)(Error());
+  if (completion) (*completion)(Error());
   ended.set_value();
 }
 
@@ -73,11 +74,11 @@ NewTopic newTopicOf(const klamm_new_topic_t& given) {
 int32_t klamm_admin_new(const klamm_config_t* config, klamm_admin_t** admin, klamm_error_t** error) {
   return c::guarded(config, error, [&]() -> Error {
     if (admin == nullptr) return c::illegalArgument("the output pointer for the admin client is NULL");
-    auto made = std::make_unique<klamm_admin>();
-    Error wrong;
-    made->backend = detail::makeAdminBackend(config->config, wrong);
-    if (wrong) return wrong;
-    *admin = made.release();
+    auto created = std::make_unique<klamm_admin>();
+    Error failure;
+    created->backend = detail::makeAdminBackend(config->config, failure);
+    if (failure) return failure;
+    *admin = created.release();
     return {};
   });
 }

@@ -22,7 +22,7 @@
 #include "timeout.h"
 
 /// Implements klamm_admin_t. Threading: any thread.
-struct klamm_admin : klamm::c::Handle<klamm::c::Kind::Admin> {
+struct klamm_admin : klamm::c::Handle<klamm::c::HandleKind::Admin> {
   std::unique_ptr<klamm::detail::PendingCalls> calls = std::make_unique<klamm::detail::PendingCalls>();
   std::unique_ptr<klamm::detail::AdminBackend> backend = {};  // last, because its callbacks end the calls
 };
@@ -35,18 +35,18 @@ class AdminCall {
   /// Throws if the options are invalid, or if the client is closed or belongs to the parent process.
   AdminCall(klamm_admin& admin, const klamm_admin_options_t* given);
 
-  /// Calls the backend's `method`. Then `finish(answer)` writes the outputs and returns the call's error. It runs in
+  /// Calls the backend's `method`. Then `finish(response)` writes the outputs and returns the call's error. It runs in
   /// this function or in klamm_queue_run(), so it must own what it captures.
-  template <class Answer, class Finish, class Method, class... Arguments>
+  template <class Response, class Finish, class Method, class... Arguments>
   [[nodiscard]] Error run(Finish finish, Method method, Arguments&&... arguments) {
     const auto options = optionsFor(method);
-    const auto answer = std::make_shared<std::optional<Answer>>();
-    std::function<Error()> finishCall = [answer, finish = std::move(finish)]() -> Error {
-      if (!*answer) throw std::bad_alloc();  // the only reason for a backend to drop its callback
-      return finish(**answer);
+    const auto response = std::make_shared<std::optional<Response>>();
+    std::function<Error()> finishCall = [response, finish = std::move(finish)]() -> Error {
+      if (!*response) throw std::bad_alloc();  // the only reason for a backend to drop its callback
+      return finish(**response);
     };
-    (backend_.*method)(std::forward<Arguments>(arguments)..., options, [answer, state = state_](Answer arrived) {
-      *answer = std::move(arrived);
+    (backend_.*method)(std::forward<Arguments>(arguments)..., options, [response, state = state_](Response arrived) {
+      *response = std::move(arrived);
       state->arrive();
     });
     return await(std::move(finishCall));
@@ -92,7 +92,7 @@ class AdminCall {
   /// therefore has no result.
   struct State {
     detail::PendingCalls::Ticket ticket;
-    std::optional<Reply> reply;
+    std::optional<Completion> completion;
     std::promise<void> ended;
     std::atomic<int> missing = 2;
     bool isStarted = false;

@@ -84,7 +84,7 @@ std::vector<AclBindingFilter> filtersOf(const klamm_acl_t* given, std::size_t co
 size_t klamm_results_count(const klamm_results_t* results) { return c::isA(results) ? results->items.size() : 0; }
 
 const klamm_result_t* klamm_results_at(const klamm_results_t* results, size_t index) {
-  return index < klamm_results_count(results) ? &results->items[index].seen : nullptr;
+  return index < klamm_results_count(results) ? &results->items[index].view : nullptr;
 }
 
 const klamm_partition_t* klamm_results_offset(const klamm_results_t* results, size_t index, size_t row) {

@@ -15,7 +15,7 @@
 using namespace klamm;
 
 /// Implements klamm_rebalance_t. Its rows point into the arguments of assign(). Threading: the polling thread.
-struct klamm_rebalance : c::Handle<c::Kind::Rebalance> {
+struct klamm_rebalance : c::Handle<c::HandleKind::Rebalance> {
   struct Member {
     std::string id = {};
     std::vector<const char*> topics = {};
@@ -23,7 +23,7 @@ struct klamm_rebalance : c::Handle<c::Kind::Rebalance> {
     klamm_subscription_t row = {};
   };
   std::vector<Member> members = {};
-  c::Texts texts = {};
+  c::StringPool texts = {};
   klamm_topics topics = {};
   std::map<std::int32_t, const char*> racks = {};
   MemberAssignments result = {};
@@ -109,7 +109,7 @@ class CAssignor final : public PartitionAssignor {
   template <class Function, class... Arguments>
   void call(const char* what, Function function, Arguments... arguments) {
     if (function == nullptr) return;
-    const c::InCallback mark(consumer_);
+    const c::CallbackScope scope(consumer_);
     const std::int32_t code = function(arguments..., functions_.user);
     if (code == KLAMM_OK) return;
     throwError(
@@ -128,23 +128,23 @@ int32_t klamm_consumer_new_with_assignors(const klamm_config_t* config, const kl
   return c::guarded(config, error, [&]() -> Error {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     if (assignors == nullptr && count != 0) return c::illegalArgument("the assignors are NULL");
-    auto made = std::make_unique<klamm_consumer>();
+    auto created = std::make_unique<klamm_consumer>();
     std::vector<std::shared_ptr<PartitionAssignor>> adapters;
     for (std::size_t i = 0; i < count; ++i) {
       const std::size_t size = c::sizeOf(assignors);
       klamm_assignor_t functions;
-      if (Error wrong = c::readSized(reinterpret_cast<const unsigned char*>(assignors) + i * size, size, functions))
-        return wrong;
+      if (Error failure = c::readSized(reinterpret_cast<const unsigned char*>(assignors) + i * size, size, functions))
+        return failure;
       if (functions.name == nullptr || functions.assign == nullptr)
         return c::illegalArgument("name or assign of an assignor is NULL");
       if (functions.reserved != 0) return c::illegalArgument("reserved is not 0");
-      adapters.push_back(std::make_shared<CAssignor>(*made, functions));
+      adapters.push_back(std::make_shared<CAssignor>(*created, functions));
     }
-    made->log = client::logOf(config->config);
-    Error wrong;
-    made->backend = detail::makeConsumerBackend(config->config, wrong, std::move(adapters));
-    if (wrong) return wrong;
-    *consumer = made.release();
+    created->log = client::logOf(config->config);
+    Error failure;
+    created->backend = detail::makeConsumerBackend(config->config, failure, std::move(adapters));
+    if (failure) return failure;
+    *consumer = created.release();
     return {};
   });
 }

@@ -15,7 +15,7 @@
 using namespace klamm;
 
 /// Implements klamm_revocation_t. Threading: one thread at a time.
-struct klamm_revocation : c::Handle<c::Kind::Revocation> {
+struct klamm_revocation : c::Handle<c::HandleKind::Revocation> {
   RevocationToken token = {};
 };
 
@@ -41,7 +41,7 @@ class CListener final : public RebalanceListener {
   void call(klamm_rebalance_fn function, const TopicPartitions& partitions) {
     if (function == nullptr) return;
     const auto list = c::listOf(partitions);
-    const c::InCallback mark(consumer_);
+    const c::CallbackScope scope(consumer_);
     function(&consumer_, list.get(), functions_.user);
   }
 
@@ -53,7 +53,7 @@ class CListener final : public RebalanceListener {
                                std::shared_ptr<RebalanceListener>& listener) {
   if (given == nullptr) return {};
   klamm_rebalance_listener_t functions;
-  if (Error wrong = c::readSized(given, functions)) return wrong;
+  if (Error failure = c::readSized(given, functions)) return failure;
   listener = std::make_shared<CListener>(consumer, functions);
   return {};
 }
@@ -86,7 +86,7 @@ int32_t klamm_consumer_new(const klamm_config_t* config, klamm_consumer_t** cons
 }
 
 void klamm_consumer_free(klamm_consumer_t* consumer) {
-  if (c::isA(consumer) && consumer->callbacks == 0) delete consumer;
+  if (c::isA(consumer) && consumer->callbackDepth == 0) delete consumer;
 }
 
 int32_t klamm_consumer_subscribe(klamm_consumer_t* consumer, const char* const* topics, size_t count,
@@ -94,8 +94,8 @@ int32_t klamm_consumer_subscribe(klamm_consumer_t* consumer, const char* const* 
   return c::guarded(consumer, error, [&]() -> Error {
     std::vector<std::string> names;
     std::shared_ptr<RebalanceListener> adapter;
-    if (Error wrong = c::namesOf(topics, count, names)) return wrong;
-    if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
+    if (Error failure = c::namesOf(topics, count, names)) return failure;
+    if (Error failure = listenerOf(*consumer, listener, adapter)) return failure;
     return consumer->backend->subscribe(std::move(names), std::move(adapter));
   });
 }
@@ -105,7 +105,7 @@ int32_t klamm_consumer_subscribe_pattern(klamm_consumer_t* consumer, const char*
   return c::guarded(consumer, error, [&]() -> Error {
     if (pattern == nullptr) return c::illegalArgument("the pattern is NULL");
     std::shared_ptr<RebalanceListener> adapter;
-    if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
+    if (Error failure = listenerOf(*consumer, listener, adapter)) return failure;
     return consumer->backend->subscribePattern(pattern, std::move(adapter));
   });
 }
@@ -115,7 +115,7 @@ int32_t klamm_consumer_subscribe_on_broker(klamm_consumer_t* consumer, const cha
   return c::guarded(consumer, error, [&]() -> Error {
     if (pattern == nullptr) return c::illegalArgument("the pattern is NULL");
     std::shared_ptr<RebalanceListener> adapter;
-    if (Error wrong = listenerOf(*consumer, listener, adapter)) return wrong;
+    if (Error failure = listenerOf(*consumer, listener, adapter)) return failure;
     return consumer->backend->subscribeOnBroker({pattern}, std::move(adapter));
   });
 }
@@ -127,19 +127,19 @@ int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_error_t** e
 int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    if (Error wrong = consumer->backend->assign(c::partitionsIn(*partitions))) return wrong;
+    if (Error failure = consumer->backend->assign(c::partitionsIn(*partitions))) return failure;
     warnAboutOffsets(*partitions, consumer->log);
     return {};
   });
 }
 
 int32_t klamm_consumer_subscription(klamm_consumer_t* consumer, klamm_topics_t** topics, klamm_error_t** error) {
-  return c::giveSubscription(consumer, topics, error);
+  return c::outputSubscription(consumer, topics, error);
 }
 
 int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {
-  return c::giveList<TopicPartitions>(consumer, partitions, error,
-                                      [&](auto& result) { return consumer->backend->assignment(result); });
+  return c::outputList<TopicPartitions>(consumer, partitions, error,
+                                        [&](auto& result) { return consumer->backend->assignment(result); });
 }
 
 int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
@@ -160,12 +160,12 @@ int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_reco
   return c::guarded(consumer, error, [&]() -> Error {
     if (records == nullptr || (*records != nullptr && !c::isA(*records)))
       return c::illegalArgument("records must point to NULL or to an earlier result");
-    auto made = *records == nullptr ? std::make_unique<klamm_records>() : nullptr;
-    klamm_records& result = made ? *made : **records;
+    auto created = *records == nullptr ? std::make_unique<klamm_records>() : nullptr;
+    klamm_records& result = created ? *created : **records;
     result.clear();
-    if (Error wrong = consumer->backend->poll(Millis(0), result.fetched, {.maxRecords = limit, .onlyTakes = true}))
-      return wrong;
-    if (made) *records = made.release();
+    if (Error failure = consumer->backend->poll(Millis(0), result.fetched, {.maxRecords = limit, .onlyTakes = true}))
+      return failure;
+    if (created) *records = created.release();
     return {};
   });
 }
@@ -185,8 +185,8 @@ int32_t klamm_consumer_resume(klamm_consumer_t* consumer, const klamm_partitions
 }
 
 int32_t klamm_consumer_paused(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {
-  return c::giveList<TopicPartitions>(consumer, partitions, error,
-                                      [&](auto& result) { return consumer->backend->paused(result); });
+  return c::outputList<TopicPartitions>(consumer, partitions, error,
+                                        [&](auto& result) { return consumer->backend->paused(result); });
 }
 
 void klamm_consumer_wakeup(klamm_consumer_t* consumer) {
@@ -201,7 +201,7 @@ int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t timeout_ms
                                   klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     CloseOptions options;
-    if (Error wrong = closeOptionsOf(timeout_ms, membership, options)) return wrong;
+    if (Error failure = closeOptionsOf(timeout_ms, membership, options)) return failure;
     return consumer->backend->close(options);
   });
 }
@@ -210,8 +210,8 @@ int32_t klamm_consumer_close_async(klamm_consumer_t* consumer, int64_t timeout_m
                                    klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     CloseOptions options;
-    if (Error wrong = closeOptionsOf(timeout_ms, membership, options)) return wrong;
-    return consumer->backend->closeAsync(options, c::Reply(queue, done, user));
+    if (Error failure = closeOptionsOf(timeout_ms, membership, options)) return failure;
+    return consumer->backend->closeAsync(options, c::Completion(queue, done, user));
   });
 }
 
@@ -226,9 +226,9 @@ int32_t klamm_consumer_extend_revocation(klamm_consumer_t* consumer, klamm_revoc
                                          klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (revocation == nullptr) return c::illegalArgument("the output pointer for the revocation is NULL");
-    auto made = std::make_unique<klamm_revocation>();
-    if (Error wrong = consumer->backend->extendRevocation(made->token)) return wrong;
-    *revocation = made->token ? made.release() : nullptr;
+    auto created = std::make_unique<klamm_revocation>();
+    if (Error failure = consumer->backend->extendRevocation(created->token)) return failure;
+    *revocation = created->token ? created.release() : nullptr;
     return {};
   });
 }

@@ -13,8 +13,8 @@
 #include "timeout.h"
 
 /// Implements klamm_consumer_t. Threading: as ConsumerBackend.
-struct klamm_consumer : klamm::c::Handle<klamm::c::Kind::Consumer> {
-  int callbacks = 0;  // callback nesting depth; used only by the calling thread
+struct klamm_consumer : klamm::c::Handle<klamm::c::HandleKind::Consumer> {
+  int callbackDepth = 0;  // callback nesting depth; used only by the calling thread
   klamm::Log log = {};
   std::unique_ptr<klamm::detail::ConsumerBackend> backend = {};
 };
@@ -22,15 +22,15 @@ struct klamm_consumer : klamm::c::Handle<klamm::c::Kind::Consumer> {
 namespace klamm::c {
 
 /// Marks a consumer as being inside a callback.
-class InCallback {
+class CallbackScope {
  public:
   template <class Consumer>
-  explicit InCallback(Consumer& consumer) noexcept : depth_(consumer.callbacks) {
+  explicit CallbackScope(Consumer& consumer) noexcept : depth_(consumer.callbackDepth) {
     ++depth_;
   }
-  ~InCallback() { --depth_; }
-  InCallback(const InCallback&) = delete;
-  InCallback& operator=(const InCallback&) = delete;
+  ~CallbackScope() { --depth_; }
+  CallbackScope(const CallbackScope&) = delete;
+  CallbackScope& operator=(const CallbackScope&) = delete;
 
  private:
   int& depth_;
@@ -48,7 +48,7 @@ template <class Consumer>
   return guarded(consumer, error, [&]() -> Error {
     if (records == nullptr) return illegalArgument("the output pointer for the records is NULL");
     auto polled = std::make_unique<klamm_records>();
-    if (Error wrong = consumer->backend->poll(millis(timeout), polled->fetched)) return wrong;
+    if (Error failure = consumer->backend->poll(millis(timeout), polled->fetched)) return failure;
     *records = polled.release();
     return {};
   });
@@ -56,12 +56,12 @@ template <class Consumer>
 
 /// Calls `get(result)` and converts the result to a klamm_partitions_t.
 template <class Result, class Get>
-[[nodiscard]] std::int32_t giveList(klamm_consumer_t* consumer, klamm_partitions_t** out, klamm_error_t** error,
-                                    Get&& get) noexcept {
+[[nodiscard]] std::int32_t outputList(klamm_consumer_t* consumer, klamm_partitions_t** out, klamm_error_t** error,
+                                      Get&& get) noexcept {
   return guarded(consumer, error, [&]() -> Error {
     if (out == nullptr) return illegalArgument("the output pointer for the list is NULL");
     Result result;
-    if (Error wrong = get(result)) return wrong;
+    if (Error failure = get(result)) return failure;
     *out = listOf(result).release();
     return {};
   });

@@ -16,11 +16,11 @@ namespace {
   offsets = c::offsetsIn(*given);
   return {};
 }
-[[nodiscard]] Error partitionsOrAll(const klamm_partitions_t* given, TopicPartitions& partitions, bool& nothing) {
+[[nodiscard]] Error partitionsOrAll(const klamm_partitions_t* given, TopicPartitions& partitions, bool& isEmpty) {
   if (given == nullptr) return {};
   if (!c::isA(given)) return c::illegalArgument("the list is not a valid handle");
   partitions = c::partitionsIn(*given);
-  nothing = partitions.empty();  // the backend would read an empty list as "all"
+  isEmpty = partitions.empty();  // the backend would read an empty list as "all"
   return {};
 }
 
@@ -39,7 +39,7 @@ int32_t klamm_consumer_commit_sync(klamm_consumer_t* consumer, const klamm_parti
                                    klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     std::optional<OffsetMap> what;
-    if (Error wrong = offsetsOrAll(offsets, what)) return wrong;
+    if (Error failure = offsetsOrAll(offsets, what)) return failure;
     return consumer->backend->commitSync(std::move(what), c::timeoutOf(timeout_ms));
   });
 }
@@ -48,13 +48,13 @@ int32_t klamm_consumer_commit_async(klamm_consumer_t* consumer, const klamm_part
                                     void* user, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     std::optional<OffsetMap> what;
-    if (Error wrong = offsetsOrAll(offsets, what)) return wrong;
+    if (Error failure = offsetsOrAll(offsets, what)) return failure;
     CommitCallback callback;
     if (done != nullptr) {
       callback = [consumer, done, user](const OffsetMap& committed, const Error& outcome) {
         const auto list = c::listOf(committed);
         const klamm_error described = c::describe(outcome);
-        const c::InCallback mark(*consumer);
+        const c::CallbackScope scope(*consumer);
         done(list.get(), outcome ? &described : nullptr, user);
       };
     }
@@ -64,7 +64,7 @@ int32_t klamm_consumer_commit_async(klamm_consumer_t* consumer, const klamm_part
 
 int32_t klamm_consumer_committed(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, int64_t timeout_ms,
                                  klamm_partitions_t** offsets, klamm_error_t** error) {
-  return c::giveList<OffsetMap>(consumer, offsets, error, [&](auto& result) {
+  return c::outputList<OffsetMap>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     return consumer->backend->committed(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
   });
@@ -82,8 +82,8 @@ int32_t klamm_consumer_seek_all(klamm_consumer_t* consumer, const klamm_partitio
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(offsets)) return c::illegalArgument("the list is NULL");
     for (const c::PartitionRow& row : offsets->rows) {
-      if (Error wrong = consumer->backend->seek({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
-        return wrong;
+      if (Error failure = consumer->backend->seek({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
+        return failure;
     }
     return {};
   });
@@ -93,9 +93,9 @@ int32_t klamm_consumer_seek_to_beginning(klamm_consumer_t* consumer, const klamm
                                          klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     TopicPartitions which;
-    bool nothing = false;
-    if (Error wrong = partitionsOrAll(partitions, which, nothing)) return wrong;
-    return nothing ? Error() : consumer->backend->seekToBeginning(which);
+    bool isEmpty = false;
+    if (Error failure = partitionsOrAll(partitions, which, isEmpty)) return failure;
+    return isEmpty ? Error() : consumer->backend->seekToBeginning(which);
   });
 }
 
@@ -103,9 +103,9 @@ int32_t klamm_consumer_seek_to_end(klamm_consumer_t* consumer, const klamm_parti
                                    klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     TopicPartitions which;
-    bool nothing = false;
-    if (Error wrong = partitionsOrAll(partitions, which, nothing)) return wrong;
-    return nothing ? Error() : consumer->backend->seekToEnd(which);
+    bool isEmpty = false;
+    if (Error failure = partitionsOrAll(partitions, which, isEmpty)) return failure;
+    return isEmpty ? Error() : consumer->backend->seekToEnd(which);
   });
 }
 
@@ -114,17 +114,17 @@ int32_t klamm_consumer_position(klamm_consumer_t* consumer, const char* topic, i
   return c::guarded(consumer, error, [&]() -> Error {
     if (topic == nullptr || offset == nullptr) return c::illegalArgument("topic or offset is NULL");
     std::int64_t result = 0;
-    if (Error wrong =
+    if (Error failure =
             consumer->backend->position({.topic = topic, .partition = partition}, c::timeoutOf(timeout_ms), result))
-      return wrong;
+      return failure;
     *offset = result;
     return {};
   });
 }
 
 int32_t klamm_consumer_positions(klamm_consumer_t* consumer, klamm_partitions_t** offsets, klamm_error_t** error) {
-  return c::giveList<OffsetMap>(consumer, offsets, error,
-                                [&](auto& result) { return consumer->backend->positions(result); });
+  return c::outputList<OffsetMap>(consumer, offsets, error,
+                                  [&](auto& result) { return consumer->backend->positions(result); });
 }
 
 int32_t klamm_consumer_hold_for_transactions(klamm_consumer_t* consumer, int32_t holds, klamm_error_t** error) {
@@ -132,8 +132,8 @@ int32_t klamm_consumer_hold_for_transactions(klamm_consumer_t* consumer, int32_t
 }
 
 int32_t klamm_consumer_held_resets(klamm_consumer_t* consumer, klamm_partitions_t** offsets, klamm_error_t** error) {
-  return c::giveList<OffsetMap>(consumer, offsets, error,
-                                [&](auto& result) { return consumer->backend->heldResets(result); });
+  return c::outputList<OffsetMap>(consumer, offsets, error,
+                                  [&](auto& result) { return consumer->backend->heldResets(result); });
 }
 
 int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, const klamm_partitions_t* committed,
@@ -149,7 +149,7 @@ int32_t klamm_consumer_current_lag(klamm_consumer_t* consumer, const char* topic
   return c::guarded(consumer, error, [&]() -> Error {
     if (topic == nullptr || lag == nullptr) return c::illegalArgument("topic or lag is NULL");
     std::optional<std::int64_t> result;
-    if (Error wrong = consumer->backend->currentLag({.topic = topic, .partition = partition}, result)) return wrong;
+    if (Error failure = consumer->backend->currentLag({.topic = topic, .partition = partition}, result)) return failure;
     *lag = result.value_or(-1);
     return {};
   });
@@ -157,7 +157,7 @@ int32_t klamm_consumer_current_lag(klamm_consumer_t* consumer, const char* topic
 
 int32_t klamm_consumer_beginning_offsets(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
                                          int64_t timeout_ms, klamm_partitions_t** offsets, klamm_error_t** error) {
-  return c::giveList<Offsets>(consumer, offsets, error, [&](auto& result) {
+  return c::outputList<Offsets>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     return consumer->backend->beginningOffsets(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
   });
@@ -165,7 +165,7 @@ int32_t klamm_consumer_beginning_offsets(klamm_consumer_t* consumer, const klamm
 
 int32_t klamm_consumer_end_offsets(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, int64_t timeout_ms,
                                    klamm_partitions_t** offsets, klamm_error_t** error) {
-  return c::giveList<Offsets>(consumer, offsets, error, [&](auto& result) {
+  return c::outputList<Offsets>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     return consumer->backend->endOffsets(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms), result);
   });
@@ -174,7 +174,7 @@ int32_t klamm_consumer_end_offsets(klamm_consumer_t* consumer, const klamm_parti
 int32_t klamm_consumer_offsets_for_times(klamm_consumer_t* consumer, const klamm_partitions_t* times,
                                          int64_t timeout_ms, klamm_partitions_t** offsets, klamm_error_t** error) {
   using Found = std::map<TopicPartition, std::optional<OffsetAndTimestamp>>;
-  return c::giveList<Found>(consumer, offsets, error, [&](auto& result) {
+  return c::outputList<Found>(consumer, offsets, error, [&](auto& result) {
     if (!c::isA(times)) return c::illegalArgument("the list is NULL");
     return consumer->backend->offsetsForTimes(timesIn(*times), c::timeoutOf(timeout_ms), result);
   });
@@ -182,10 +182,10 @@ int32_t klamm_consumer_offsets_for_times(klamm_consumer_t* consumer, const klamm
 
 int32_t klamm_consumer_partitions_for(klamm_consumer_t* consumer, const char* topic, int64_t timeout_ms,
                                       klamm_partitions_t** partitions, klamm_error_t** error) {
-  return c::giveList<TopicPartitions>(consumer, partitions, error, [&](TopicPartitions& result) -> Error {
+  return c::outputList<TopicPartitions>(consumer, partitions, error, [&](TopicPartitions& result) -> Error {
     if (topic == nullptr) return c::illegalArgument("the topic is NULL");
     std::vector<PartitionInfo> infos;
-    if (Error wrong = consumer->backend->partitionsFor(topic, c::timeoutOf(timeout_ms), infos)) return wrong;
+    if (Error failure = consumer->backend->partitionsFor(topic, c::timeoutOf(timeout_ms), infos)) return failure;
     for (const PartitionInfo& info : infos) result.push_back({.topic = info.topic, .partition = info.partition});
     return {};
   });
@@ -196,8 +196,9 @@ int32_t klamm_consumer_commit_with_retries(klamm_consumer_t* consumer, const kla
                                            klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     std::optional<OffsetMap> what;
-    if (Error wrong = offsetsOrAll(offsets, what)) return wrong;
-    return consumer->backend->commitWithRetries(std::move(what), c::timeoutOf(timeout_ms), c::Reply(queue, done, user));
+    if (Error failure = offsetsOrAll(offsets, what)) return failure;
+    return consumer->backend->commitWithRetries(std::move(what), c::timeoutOf(timeout_ms),
+                                                c::Completion(queue, done, user));
   });
 }
 
@@ -207,7 +208,7 @@ int32_t klamm_consumer_committed_async(klamm_consumer_t* consumer, const klamm_p
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     return consumer->backend->committedAsync(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms),
-                                             c::Reply(queue, done, user));
+                                             c::Completion(queue, done, user));
   });
 }
 
@@ -217,7 +218,7 @@ int32_t klamm_consumer_beginning_offsets_async(klamm_consumer_t* consumer, const
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     return consumer->backend->beginningOffsetsAsync(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms),
-                                                    c::Reply(queue, done, user));
+                                                    c::Completion(queue, done, user));
   });
 }
 
@@ -227,7 +228,7 @@ int32_t klamm_consumer_end_offsets_async(klamm_consumer_t* consumer, const klamm
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
     return consumer->backend->endOffsetsAsync(c::partitionsIn(*partitions), c::timeoutOf(timeout_ms),
-                                              c::Reply(queue, done, user));
+                                              c::Completion(queue, done, user));
   });
 }
 
@@ -237,7 +238,7 @@ int32_t klamm_consumer_offsets_for_times_async(klamm_consumer_t* consumer, const
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(times)) return c::illegalArgument("the list is NULL");
     return consumer->backend->offsetsForTimesAsync(timesIn(*times), c::timeoutOf(timeout_ms),
-                                                   c::Reply(queue, done, user));
+                                                   c::Completion(queue, done, user));
   });
 }
 
@@ -246,6 +247,6 @@ int32_t klamm_consumer_partitions_for_async(klamm_consumer_t* consumer, const ch
                                             klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (topic == nullptr) return c::illegalArgument("the topic is NULL");
-    return consumer->backend->partitionsForAsync(topic, c::timeoutOf(timeout_ms), c::Reply(queue, done, user));
+    return consumer->backend->partitionsForAsync(topic, c::timeoutOf(timeout_ms), c::Completion(queue, done, user));
   });
 }

@@ -18,25 +18,25 @@ void klamm_deliveries::add(klamm_delivery_t row, std::string_view topic, const E
 
 namespace klamm::c {
 
-bool DeliveryQueue::enter() noexcept {
-  if (open_.fetch_add(1, std::memory_order_relaxed) < limit_) return true;
-  leave();
+bool DeliveryQueue::reserveSlot() noexcept {
+  if (reserved_.fetch_add(1, std::memory_order_relaxed) < limit_) return true;
+  releaseSlot();
   return false;
 }
 
-void DeliveryQueue::leave() noexcept {
+void DeliveryQueue::releaseSlot() noexcept {
   const MutexLock lock(mutex_);
   release(1);
 }
 
 void DeliveryQueue::release(std::size_t count) noexcept {
-  open_.fetch_sub(count, std::memory_order_relaxed);
+  reserved_.fetch_sub(count, std::memory_order_relaxed);
   if (isFinished()) arrived_.notifyAll();
 }
 
 void DeliveryQueue::push(const RecordMetadata& sent, const Error& error, void* user) noexcept {
   const MutexLock lock(mutex_);
-  const bool first = nothing();  // one wakeup is enough, because the woken thread takes everything
+  const bool first = isEmpty();  // one wakeup is enough, because the woken thread takes everything
   try {
     filling_->add(deliveryOf(sent, error, user), sent.topic, error);
   } catch (...) {
@@ -50,11 +50,11 @@ std::unique_ptr<klamm_deliveries> DeliveryQueue::take(TimePoint deadline) {
   auto next = std::make_unique<klamm_deliveries>();
   const MutexLock lock(mutex_);
   ++waiting_;
-  arrived_.waitUntil(mutex_, deadline, [this]() KLAMM_REQUIRES(mutex_) { return isFinished() || !nothing(); });
+  arrived_.waitUntil(mutex_, deadline, [this]() KLAMM_REQUIRES(mutex_) { return isFinished() || !isEmpty(); });
   --waiting_;
   if (const std::size_t lost = std::exchange(lost_, 0); lost > 0) {
     release(lost);
-    if (!nothing()) arrived_.notifyOne();
+    if (!isEmpty()) arrived_.notifyOne();
     updateReady();
     throw std::bad_alloc();
   }
@@ -73,7 +73,7 @@ int DeliveryQueue::readyDescriptor() {
 }
 
 void DeliveryQueue::updateReady() noexcept {
-  if (ready_) ready_->readyAt(nothing() ? ReadySignal::kNever : ReadySignal::kNow);
+  if (ready_) ready_->readyAt(isEmpty() ? ReadySignal::kNever : ReadySignal::kNow);
 }
 
 void DeliveryQueue::close() noexcept {

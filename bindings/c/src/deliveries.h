@@ -21,7 +21,7 @@
 #include "handle.h"
 
 /// Implements klamm_deliveries_t: the rows and the data they point to. Threading: one thread at a time.
-struct klamm_deliveries : klamm::c::Handle<klamm::c::Kind::Deliveries> {
+struct klamm_deliveries : klamm::c::Handle<klamm::c::HandleKind::Deliveries> {
   std::vector<klamm_delivery_t> rows = {};
   std::deque<klamm_error> errors = {};  // a deque keeps addresses stable
   std::set<std::string, std::less<>> topics = {};
@@ -45,15 +45,15 @@ namespace klamm::c {
           .partition = sent.partition};
 }
 
-/// Holds delivery reports until they are taken. Each send reserves a slot with enter(), which bounds the queue.
+/// Holds delivery reports until they are taken. Each send reserves a slot with reserveSlot(), which bounds the queue.
 /// Threading: any thread.
 class DeliveryQueue {
  public:
   explicit DeliveryQueue(std::size_t limit) : limit_(limit), filling_(std::make_unique<klamm_deliveries>()) {}
 
-  /// Reserves a slot, or returns false at the limit. Follow a successful call with leave() or push().
-  [[nodiscard]] bool enter() noexcept;
-  void leave() noexcept;
+  /// Reserves a slot, or returns false at the limit. Follow a successful call with releaseSlot() or push().
+  [[nodiscard]] bool reserveSlot() noexcept;
+  void releaseSlot() noexcept;
   void push(const RecordMetadata& sent, const Error& error, void* user) noexcept;
   /// Waits for reports and takes them all. The result is empty on timeout, and null once closed and drained.
   [[nodiscard]] std::unique_ptr<klamm_deliveries> take(TimePoint deadline);
@@ -64,13 +64,13 @@ class DeliveryQueue {
   [[nodiscard]] int readyDescriptor();
 
  private:
-  [[nodiscard]] bool nothing() const noexcept KLAMM_REQUIRES(mutex_) { return filling_->rows.empty() && lost_ == 0; }
-  [[nodiscard]] bool isFinished() const noexcept KLAMM_REQUIRES(mutex_) { return closed_ && open_.load() == 0; }
+  [[nodiscard]] bool isEmpty() const noexcept KLAMM_REQUIRES(mutex_) { return filling_->rows.empty() && lost_ == 0; }
+  [[nodiscard]] bool isFinished() const noexcept KLAMM_REQUIRES(mutex_) { return closed_ && reserved_.load() == 0; }
   void release(std::size_t count) noexcept KLAMM_REQUIRES(mutex_);
   void updateReady() noexcept KLAMM_REQUIRES(mutex_);
 
   const std::size_t limit_;
-  std::atomic<std::size_t> open_ = 0;
+  std::atomic<std::size_t> reserved_ = 0;
   Mutex mutex_;
   CondVar arrived_;
   std::optional<ReadySignal> ready_ KLAMM_GUARDED_BY(mutex_);

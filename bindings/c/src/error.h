@@ -15,7 +15,7 @@
 #include "handle.h"
 
 /// Implements klamm_error_t. Threading: immutable.
-struct klamm_error : klamm::c::Handle<klamm::c::Kind::Error> {
+struct klamm_error : klamm::c::Handle<klamm::c::HandleKind::Error> {
   std::int32_t code = KLAMM_OK;
   const char* name = "NONE";
   bool retriable = false;

@@ -12,11 +12,11 @@ namespace klamm::c {
 
 /// One group's C rows and the data they point to. Must not move once filled. Threading: one thread at a time.
 struct GroupRow {
-  Texts texts = {};
+  StringPool texts = {};
   klamm_error error = {};
   std::vector<std::unique_ptr<klamm_partitions>> assignments = {};
   std::vector<klamm_group_member_t> members = {};
-  klamm_group_t seen = {};
+  klamm_group_t view = {};
 
   void describe(const ClassicGroupDescription& group, const std::string& type) {
     for (const MemberDescription& member : group.members) {
@@ -27,14 +27,14 @@ struct GroupRow {
                          .host = texts.keep(member.host),
                          .assignment = assignments.emplace_back(c::listOf(member.assignment)).get()});
     }
-    seen.struct_size = sizeof seen;
-    seen.group_id = texts.keep(group.groupId);
-    seen.type = texts.keep(type);
-    seen.state = texts.keep(group.state);
-    seen.protocol = texts.keep(group.protocol);
-    seen.partition_assignor = texts.keep(group.protocolData);
-    seen.member_count = members.size();
-    seen.coordinator = group.coordinator.id;
+    view.struct_size = sizeof view;
+    view.group_id = texts.keep(group.groupId);
+    view.type = texts.keep(type);
+    view.state = texts.keep(group.state);
+    view.protocol = texts.keep(group.protocol);
+    view.partition_assignor = texts.keep(group.protocolData);
+    view.member_count = members.size();
+    view.coordinator = group.coordinator.id;
   }
 };
 
@@ -44,7 +44,7 @@ using c::GroupRow;
 using detail::AdminBackend;
 
 /// Implements klamm_groups_t. Threading: one thread at a time.
-struct klamm_groups : c::Handle<c::Kind::Groups> {
+struct klamm_groups : c::Handle<c::HandleKind::Groups> {
   std::deque<GroupRow> rows = {};  // a deque keeps addresses stable
 
   GroupRow& add(const std::string& name, const Error& error) {
@@ -52,8 +52,8 @@ struct klamm_groups : c::Handle<c::Kind::Groups> {
     row.describe({.groupId = name}, "");
     if (!error) return row;
     row.error = c::describe(error);
-    row.seen.error = &row.error;
-    row.seen.error_code = row.error.code;
+    row.view.error = &row.error;
+    row.view.error_code = row.error.code;
     return row;
   }
 };
@@ -162,7 +162,7 @@ int32_t klamm_admin_remove_all_members_from_consumer_group(klamm_admin_t* admin,
 size_t klamm_groups_count(const klamm_groups_t* groups) { return c::isA(groups) ? groups->rows.size() : 0; }
 
 const klamm_group_t* klamm_groups_at(const klamm_groups_t* groups, size_t index) {
-  return index < klamm_groups_count(groups) ? &groups->rows[index].seen : nullptr;
+  return index < klamm_groups_count(groups) ? &groups->rows[index].view : nullptr;
 }
 
 const klamm_group_member_t* klamm_groups_member(const klamm_groups_t* groups, size_t index, size_t member) {

@@ -6,7 +6,7 @@
 namespace klamm::c {
 
 /// Arbitrary values that other objects are unlikely to start with.
-enum class Kind : std::uint32_t {
+enum class HandleKind : std::uint32_t {
   Freed = 0,
   Error = 0x6b6c6d01,
   Config,
@@ -31,13 +31,13 @@ enum class Kind : std::uint32_t {
 };
 
 /// Threading: immutable.
-template <Kind kind>
+template <HandleKind kind>
 struct Handle {
-  static constexpr Kind kKind = kind;
-  Kind tag = kind;
+  static constexpr HandleKind kKind = kind;
+  HandleKind tag = kind;
 
   /// Makes a freed handle detectable until its memory is reused. Without volatile, the compiler would drop the store.
-  ~Handle() { *const_cast<volatile Kind*>(&tag) = Kind::Freed; }
+  ~Handle() { *const_cast<volatile HandleKind*>(&tag) = HandleKind::Freed; }
 };
 
 template <class T>

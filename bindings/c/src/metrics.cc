@@ -15,7 +15,7 @@
 using namespace klamm;
 
 /// Implements klamm_metrics_t: the rows and the data they point to. Threading: immutable.
-struct klamm_metrics : c::Handle<c::Kind::Metrics> {
+struct klamm_metrics : c::Handle<c::HandleKind::Metrics> {
   Metrics values = {};
   std::vector<std::vector<klamm_property_t>> tags = {};
   std::vector<klamm_metric_t> rows = {};
@@ -23,19 +23,19 @@ struct klamm_metrics : c::Handle<c::Kind::Metrics> {
 
 namespace {
 
-[[nodiscard]] Error giveMetrics(Metrics values, klamm_metrics_t** out) {
+[[nodiscard]] Error outputMetrics(Metrics values, klamm_metrics_t** out) {
   if (out == nullptr) return c::illegalArgument("the output pointer for the metrics is NULL");
   auto list = std::make_unique<klamm_metrics>();
   list->values = std::move(values);
-  for (const Metric& one : list->values) {
+  for (const Metric& metric : list->values) {
     auto& tags = list->tags.emplace_back();
-    for (const auto& [name, value] : one.tags) tags.push_back({name.c_str(), value.c_str()});
+    for (const auto& [name, value] : metric.tags) tags.push_back({name.c_str(), value.c_str()});
     list->rows.push_back({.struct_size = sizeof(klamm_metric_t),
-                          .group = one.group.c_str(),
-                          .name = one.name.c_str(),
+                          .group = metric.group.c_str(),
+                          .name = metric.name.c_str(),
                           .tags = tags.data(),
                           .tag_count = tags.size(),
-                          .value = one.value});
+                          .value = metric.value});
   }
   *out = list.release();
   return {};
@@ -45,14 +45,14 @@ template <class Consumer>
 [[nodiscard]] int32_t consumerMetrics(Consumer* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     Metrics values;
-    if (Error wrong = consumer->backend->metrics(values)) return wrong;
-    return giveMetrics(std::move(values), metrics);
+    if (Error failure = consumer->backend->metrics(values)) return failure;
+    return outputMetrics(std::move(values), metrics);
   });
 }
 
 [[nodiscard]] Error readMetric(const klamm_metric_t* given, Metric& metric) {
   klamm_metric_t row = {};
-  if (Error wrong = c::readSized(given, row)) return wrong;
+  if (Error failure = c::readSized(given, row)) return failure;
   if (row.group == nullptr || row.name == nullptr || (row.tags == nullptr && row.tag_count > 0))
     return c::illegalArgument("a metric's group, name or tags is NULL");
   metric = {.group = row.group, .name = row.name, .tags = {}, .value = row.value};
@@ -66,7 +66,7 @@ template <class Consumer>
 }  // namespace
 
 int32_t klamm_producer_metrics(klamm_producer_t* producer, klamm_metrics_t** metrics, klamm_error_t** error) {
-  return c::guarded(producer, error, [&] { return giveMetrics(producer->backend->metrics(), metrics); });
+  return c::guarded(producer, error, [&] { return outputMetrics(producer->backend->metrics(), metrics); });
 }
 
 int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
@@ -79,12 +79,12 @@ int32_t klamm_share_consumer_metrics(klamm_share_consumer_t* consumer, klamm_met
 }
 
 int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error) {
-  return c::guarded(admin, error, [&] { return giveMetrics(admin->backend->metrics(), metrics); });
+  return c::guarded(admin, error, [&] { return outputMetrics(admin->backend->metrics(), metrics); });
 }
 
 int32_t klamm_parallel_consumer_metrics(klamm_parallel_consumer_t* consumer, klamm_metrics_t** metrics,
                                         klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] { return giveMetrics(consumer->use().metrics(), metrics); });
+  return c::guarded(consumer, error, [&] { return outputMetrics(consumer->checkedBackend().metrics(), metrics); });
 }
 
 size_t klamm_metrics_count(const klamm_metrics_t* metrics) { return c::isA(metrics) ? metrics->rows.size() : 0; }
@@ -104,7 +104,7 @@ int32_t klamm_metrics_to_prometheus(const klamm_metric_t* const* rows, size_t co
       return c::illegalArgument("rows, text or length is NULL");
     Metrics metrics(count);
     for (size_t i = 0; i < count; ++i) {
-      if (Error wrong = readMetric(rows[i], metrics[i])) return wrong;
+      if (Error failure = readMetric(rows[i], metrics[i])) return failure;
     }
     const std::string page = toPrometheus(metrics);
     *length = page.size();

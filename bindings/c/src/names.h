@@ -22,7 +22,7 @@ namespace klamm::c {
 }
 
 /// Owns the C strings of a result. Threading: one thread at a time.
-class Texts {
+class StringPool {
  public:
   /// Returns a copy, or null for no text. Each NUL becomes U+FFFD, because a name that is cut may be another's name.
   const char* keep(std::optional<std::string_view> text) {

@@ -13,7 +13,7 @@
 using namespace klamm;
 
 /// Implements klamm_attempt_t. Threading: one thread at a time.
-struct klamm_attempt : c::Handle<c::Kind::Attempt> {
+struct klamm_attempt : c::Handle<c::HandleKind::Attempt> {
   OwningProcess home;
   std::unique_ptr<detail::TakenAttempt> taken;
   std::string topic;
@@ -42,14 +42,14 @@ void setUnlessDefault(Millis& time, std::int64_t given) noexcept {
                 KLAMM_ORDERING_NONE == static_cast<int>(Ordering::None));
   if (sized == nullptr) return {};
   klamm_parallel_options_t given = {};
-  if (Error wrong = c::readSized(sized, given)) return wrong;
+  if (Error failure = c::readSized(sized, given)) return failure;
   if (given.ordering < KLAMM_ORDERING_KEY || given.ordering > KLAMM_ORDERING_NONE)
     return c::illegalArgument("ordering must be KLAMM_ORDERING_KEY, _PARTITION or _NONE");
   if ((given.retry_topics_ms == nullptr && given.retry_topic_count > 0) ||
       (given.topic_delays_ms == nullptr && given.delayed_topic_count > 0))
     return c::illegalArgument("retry_topics_ms or topic_delays_ms is NULL");
   std::vector<std::string> delayed;
-  if (Error wrong = c::namesOf(given.delayed_topics, given.delayed_topic_count, delayed)) return wrong;
+  if (Error failure = c::namesOf(given.delayed_topics, given.delayed_topic_count, delayed)) return failure;
   for (std::size_t i = 0; i < delayed.size(); ++i) options.topicDelays[delayed[i]] = Millis(given.topic_delays_ms[i]);
   for (std::size_t i = 0; i < given.retry_topic_count; ++i) options.retryTopics.emplace_back(given.retry_topics_ms[i]);
   options.ordering = static_cast<Ordering>(given.ordering);
@@ -106,7 +106,7 @@ void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>&
 
 }  // namespace
 
-detail::ParallelBackend& klamm_parallel_consumer::use() const {
+detail::ParallelBackend& klamm_parallel_consumer::checkedBackend() const {
   if (!home.isCurrent()) throwError(inheritedParallelConsumer());
   return *backend;
 }
@@ -116,11 +116,11 @@ int32_t klamm_parallel_consumer_new(const klamm_config_t* config, const klamm_pa
   return c::guarded(config, error, [&]() -> Error {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     ParallelSettings settings;
-    Error wrong = readParallelOptions(options, settings);
-    if (wrong) return wrong;
+    Error failure = readParallelOptions(options, settings);
+    if (failure) return failure;
     auto created = std::make_unique<klamm_parallel_consumer>();
-    created->backend = detail::makeParallelBackend(config->config, std::move(settings), wrong);
-    if (wrong) return wrong;
+    created->backend = detail::makeParallelBackend(config->config, std::move(settings), failure);
+    if (failure) return failure;
     static_cast<void>(created->backend->readyDescriptor());  // it must exist before the run
     *consumer = created.release();
     return {};
@@ -137,26 +137,26 @@ void klamm_parallel_consumer_free(klamm_parallel_consumer_t* consumer) {
 int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const char* const* topics, size_t count,
                                       klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
-    consumer->use();
+    consumer->checkedBackend();
     std::vector<std::string> names;
-    if (Error wrong = c::namesOf(topics, count, names)) return wrong;
-    const c::Reply reply(queue, done, user);
+    if (Error failure = c::namesOf(topics, count, names)) return failure;
+    const c::Completion completion(queue, done, user);
     // The queue converts the exception, which need not be a KafkaException.
     const auto failure = std::make_shared<std::exception_ptr>();
-    reply.finishWith([failure] {
+    completion.finishWith([failure] {
       if (*failure) std::rethrow_exception(*failure);
       return Error();
     });
     const MutexLock lock(consumer->mutex);
     if (consumer->poller.joinable())
       return {ErrorCode::IllegalState, "the parallel consumer was already started: create a new one"};
-    consumer->poller = startThread([consumer, names = std::move(names), reply, failure] {
+    consumer->poller = startThread([consumer, names = std::move(names), completion, failure] {
       try {
         runToEnd(*consumer, names);
       } catch (...) {
         *failure = std::current_exception();
       }
-      reply(Error());
+      completion(Error());
     });
     return {};
   });
@@ -171,7 +171,7 @@ int32_t klamm_parallel_consumer_failed_record(klamm_parallel_consumer_t* consume
                                               klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (offsets == nullptr) return c::illegalArgument("the output pointer for the offsets is NULL");
-    consumer->use();
+    consumer->checkedBackend();
     const MutexLock lock(consumer->mutex);
     *offsets = c::listOf(consumer->failedRecord).release();
     return {};
@@ -182,7 +182,7 @@ int32_t klamm_parallel_consumer_ready_descriptor(klamm_parallel_consumer_t* cons
                                                  klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
-    *descriptor = consumer->use().readyDescriptor();
+    *descriptor = consumer->checkedBackend().readyDescriptor();
     return {};
   });
 }
@@ -191,7 +191,7 @@ int32_t klamm_parallel_consumer_take(klamm_parallel_consumer_t* consumer, klamm_
                                      klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (attempt == nullptr) return c::illegalArgument("the output pointer for the attempt is NULL");
-    *attempt = newAttempt(consumer->use().take());
+    *attempt = newAttempt(consumer->checkedBackend().take());
     return {};
   });
 }

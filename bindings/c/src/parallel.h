@@ -10,7 +10,7 @@
 #include "handle.h"
 
 /// Implements klamm_parallel_consumer_t. Threading: any thread.
-struct klamm_parallel_consumer : klamm::c::Handle<klamm::c::Kind::ParallelConsumer> {
+struct klamm_parallel_consumer : klamm::c::Handle<klamm::c::HandleKind::ParallelConsumer> {
   klamm::OwningProcess home;
   std::unique_ptr<klamm::detail::ParallelBackend> backend;
   klamm::Mutex mutex;
@@ -18,5 +18,5 @@ struct klamm_parallel_consumer : klamm::c::Handle<klamm::c::Kind::ParallelConsum
   klamm::OffsetMap failedRecord KLAMM_GUARDED_BY(mutex);
 
   /// Returns the backend. Throws IllegalStateException in a forked child.
-  klamm::detail::ParallelBackend& use() const;
+  klamm::detail::ParallelBackend& checkedBackend() const;
 };

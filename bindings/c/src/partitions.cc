@@ -108,7 +108,7 @@ int32_t klamm_partitions_add_entry(klamm_partitions_t* partitions, const klamm_p
                                    klamm_error_t** error) {
   return c::guarded(partitions, error, [&]() -> Error {
     klamm_partition_t row;
-    if (Error wrong = c::readSized(entry, row)) return wrong;
+    if (Error failure = c::readSized(entry, row)) return failure;
     if (row.topic == nullptr) return c::illegalArgument("the topic is NULL");
     if (row.partition < 0) return c::illegalArgument("the partition is negative");
     if (row.reserved != 0) return c::illegalArgument("reserved is not 0");

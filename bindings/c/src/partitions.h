@@ -26,7 +26,7 @@ struct PartitionRow : klamm_partition_t {
 }  // namespace klamm::c
 
 /// Implements klamm_partitions_t: the rows and the strings they point to. Threading: one thread at a time.
-struct klamm_partitions : klamm::c::Handle<klamm::c::Kind::Partitions> {
+struct klamm_partitions : klamm::c::Handle<klamm::c::HandleKind::Partitions> {
   std::deque<std::string> texts = {};  // a deque keeps addresses stable
   std::vector<klamm::c::PartitionRow> rows = {};
 

@@ -18,25 +18,25 @@ using namespace klamm;
 namespace {
 
 /// A stack of the producers whose callbacks this thread is running. They nest if a callback uses another producer.
-struct Delivering {
+struct DeliveryFrame {
   const klamm_producer* producer;
-  const Delivering* outer;
+  const DeliveryFrame* outer;
 };
-thread_local const Delivering* delivering = nullptr;
+thread_local const DeliveryFrame* currentDelivery = nullptr;
 
 [[nodiscard]] bool isDelivering(const klamm_producer* producer) noexcept {
-  const Delivering* at = delivering;
+  const DeliveryFrame* at = currentDelivery;
   while (at != nullptr && at->producer != producer) at = at->outer;
   return at != nullptr;
 }
 
 /// Releases a record's queue slot if the send fails or throws without taking the callback. Threading: one thread.
-struct Entered {
+struct SlotReservation {
   c::DeliveryQueue& queue;
   SendCallback callback;
   bool accepted = false;
-  ~Entered() {
-    if (!accepted && callback) queue.leave();
+  ~SlotReservation() {
+    if (!accepted && callback) queue.releaseSlot();
   }
 };
 
@@ -85,7 +85,8 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
     const std::size_t size = c::sizeOf(records);
     const auto* at = reinterpret_cast<const unsigned char*>(records);
     for (; accepted < count; ++accepted, at += size) {
-      if (Error wrong = producer->send<mode>(reinterpret_cast<const klamm_producer_record_t*>(at), size)) return wrong;
+      if (Error failure = producer->send<mode>(reinterpret_cast<const klamm_producer_record_t*>(at), size))
+        return failure;
     }
     return {};
   });
@@ -109,8 +110,8 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
 void klamm_producer::deliver(const RecordMetadata& sent, const Error& error, void* recordUser) noexcept {
   klamm_delivery_t row = c::deliveryOf(sent, error, recordUser);
   row.topic = sent.topic.data();  // NUL-terminated: it is a std::string or the record's C string
-  const Delivering here{.producer = this, .outer = delivering};
-  delivering = &here;
+  const DeliveryFrame here{.producer = this, .outer = currentDelivery};
+  currentDelivery = &here;
   if (!error) [[likely]] {
     onDelivery(&row, user);
   } else {
@@ -123,7 +124,7 @@ void klamm_producer::deliver(const RecordMetadata& sent, const Error& error, voi
     }
     onDelivery(&row, user);
   }
-  delivering = here.outer;
+  currentDelivery = here.outer;
 }
 
 SendCallback klamm_producer::callbackFor(void* recordUser) {
@@ -137,10 +138,10 @@ SendCallback klamm_producer::callbackFor(void* recordUser) {
 
 template <detail::SendMode mode>
 Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t size) {
-  klamm_producer_record_t room;
-  if (size != sizeof room) [[unlikely]] {  // copy the struct only if it comes from another library version
-    if (Error error = c::readSized(given, size, room)) return error;
-    given = &room;
+  klamm_producer_record_t converted;
+  if (size != sizeof converted) [[unlikely]] {  // copy the struct only if it comes from another library version
+    if (Error error = c::readSized(given, size, converted)) return error;
+    given = &converted;
   }
   const klamm_producer_record_t& record = *given;
   if (Error error = checkSizes(record)) return error;
@@ -156,14 +157,14 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
   }
   if (!queue || !home.isCurrent())
     return detail::sendAs(mode, *backend, bytes, callbackFor(record.user));  // it refuses a forked child
-  if (!queue->enter()) {
+  if (!queue->reserveSlot()) {
     if (queue->isClosed()) return {ErrorCode::Closed, "cannot send after close()"};
     return {ErrorCode::BufferExhausted,
             "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries"};
   }
-  Entered entered{.queue = *queue, .callback = callbackFor(record.user)};
-  Error error = detail::sendAs(mode, *backend, bytes, std::move(entered.callback));
-  entered.accepted = !error;
+  SlotReservation reservation{.queue = *queue, .callback = callbackFor(record.user)};
+  Error error = detail::sendAs(mode, *backend, bytes, std::move(reservation.callback));
+  reservation.accepted = !error;
   return error;
 }
 
@@ -171,19 +172,20 @@ int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_op
                            klamm_producer_t** producer, klamm_error_t** error) {
   return c::guarded(config, error, [&]() -> Error {
     if (producer == nullptr) return c::illegalArgument("the output pointer for the producer is NULL");
-    klamm_producer_options_t asked{};
+    klamm_producer_options_t settings{};
     if (options != nullptr) {
-      if (Error wrong = c::readSized(options, asked)) return wrong;
+      if (Error failure = c::readSized(options, settings)) return failure;
     }
-    if (asked.on_delivery != nullptr && asked.delivery_queue_limit != 0) {
+    if (settings.on_delivery != nullptr && settings.delivery_queue_limit != 0) {
       return c::illegalArgument("on_delivery and delivery_queue_limit cannot both be set");
     }
-    auto made = std::make_unique<klamm_producer>();
-    made->onDelivery = asked.on_delivery;
-    made->user = asked.user;
-    if (asked.delivery_queue_limit != 0) made->queue = std::make_unique<c::DeliveryQueue>(asked.delivery_queue_limit);
-    if (Error wrong = detail::makeProducerBackend(config->config, nullptr, made->backend)) return wrong;
-    *producer = made.release();
+    auto created = std::make_unique<klamm_producer>();
+    created->onDelivery = settings.on_delivery;
+    created->user = settings.user;
+    if (settings.delivery_queue_limit != 0)
+      created->queue = std::make_unique<c::DeliveryQueue>(settings.delivery_queue_limit);
+    if (Error failure = detail::makeProducerBackend(config->config, nullptr, created->backend)) return failure;
+    *producer = created.release();
     return {};
   });
 }
@@ -214,7 +216,7 @@ int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* t
   return c::guarded(producer, error, [&]() -> Error {
     if (topic == nullptr || count == nullptr) return c::illegalArgument("topic or count is NULL");
     std::vector<PartitionInfo> partitions;
-    if (Error wrong = producer->backend->partitionsFor(topic, partitions)) return wrong;
+    if (Error failure = producer->backend->partitionsFor(topic, partitions)) return failure;
     *count = static_cast<int32_t>(partitions.size());
     return {};
   });
@@ -226,7 +228,7 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
   return c::guarded(producer, error, [&]() -> Error {
     if (deliveries == nullptr) return c::illegalArgument("the output pointer for the deliveries is NULL");
     if (timeout_ms < 0) return c::illegalArgument("the timeout is negative");
-    if (Error wrong = checkDeliveryQueue(producer)) return wrong;
+    if (Error failure = checkDeliveryQueue(producer)) return failure;
     auto taken = producer->queue->take(systemClock().now() + c::millis(timeout_ms));
     if (!taken) return {ErrorCode::Closed, "the producer is closed and all deliveries have been collected"};
     *deliveries = taken.release();
@@ -236,16 +238,16 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
 
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(producer, error, [&] {
-    Error wrong = producer->backend->close(timeoutOrForever(timeout_ms));
-    if (!wrong && producer->queue && producer->home.isCurrent()) producer->queue->close();  // after the last delivery
-    return wrong;
+    Error failure = producer->backend->close(timeoutOrForever(timeout_ms));
+    if (!failure && producer->queue && producer->home.isCurrent()) producer->queue->close();  // after the last delivery
+    return failure;
   });
 }
 
 int32_t klamm_producer_ready_descriptor(klamm_producer_t* producer, int32_t* descriptor, klamm_error_t** error) {
   return c::guarded(producer, error, [&]() -> Error {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
-    if (Error wrong = checkDeliveryQueue(producer)) return wrong;
+    if (Error failure = checkDeliveryQueue(producer)) return failure;
     *descriptor = producer->queue->readyDescriptor();
     return {};
   });
@@ -272,22 +274,23 @@ int32_t klamm_producer_try_partition_count(klamm_producer_t* producer, const cha
 int32_t klamm_producer_when_writable(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done, void* user,
                                      klamm_error_t** error) {
   return c::guarded(producer, error,
-                    [&]() -> Error { return producer->backend->whenWritable(c::Reply(queue, done, user)); });
+                    [&]() -> Error { return producer->backend->whenWritable(c::Completion(queue, done, user)); });
 }
 
 int32_t klamm_producer_flush_async(klamm_producer_t* producer, int64_t timeout_ms, klamm_queue_t* queue,
                                    klamm_done_fn done, void* user, klamm_error_t** error) {
   return c::guarded(producer, error, [&]() -> Error {
-    return producer->backend->flushAsync(timeoutOrForever(timeout_ms), c::Reply(queue, done, user));
+    return producer->backend->flushAsync(timeoutOrForever(timeout_ms), c::Completion(queue, done, user));
   });
 }
 
 int32_t klamm_producer_close_async(klamm_producer_t* producer, int64_t timeout_ms, klamm_queue_t* queue,
                                    klamm_done_fn done, void* user, klamm_error_t** error) {
   return c::guarded(producer, error, [&]() -> Error {
-    const auto closed = [deliveries = producer->queue.get(), reply = c::Reply(queue, done, user)](const Error& result) {
+    const auto closed = [deliveries = producer->queue.get(),
+                         completion = c::Completion(queue, done, user)](const Error& result) {
       if (deliveries != nullptr) deliveries->close();
-      reply(result);
+      completion(result);
     };
     return producer->backend->closeAsync(timeoutOrForever(timeout_ms), closed);
   });

@@ -12,7 +12,7 @@
 #include "handle.h"
 
 /// Implements klamm_producer_t. Threading: any thread; its members are constant or thread-safe.
-struct klamm_producer : klamm::c::Handle<klamm::c::Kind::Producer> {
+struct klamm_producer : klamm::c::Handle<klamm::c::HandleKind::Producer> {
   klamm::OwningProcess home;  // a forked child must not touch the queue: a thread of the parent may be waiting on it
   klamm_delivery_fn onDelivery = nullptr;
   void* user = nullptr;

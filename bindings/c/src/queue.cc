@@ -11,7 +11,7 @@
 using namespace klamm;
 
 /// Shared by the handle and the pending calls. Threading: any thread.
-struct c::Reply::Queue {
+struct c::Completion::Queue {
   OwningProcess home;  // a forked child shares the descriptor
   ReadySignal ready;
   Mutex mutex;
@@ -20,11 +20,12 @@ struct c::Reply::Queue {
 };
 
 /// Implements klamm_queue_t. Threading: any thread.
-struct klamm_queue : c::Handle<c::Kind::Queue> {
-  const std::shared_ptr<c::Reply::Queue> shared = std::make_shared<c::Reply::Queue>();
+struct klamm_queue : c::Handle<c::HandleKind::Queue> {
+  const std::shared_ptr<c::Completion::Queue> shared = std::make_shared<c::Completion::Queue>();
 };
 
-c::Reply::Reply(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify classify) : classify_(classify) {
+c::Completion::Completion(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify classify)
+    : classify_(classify) {
   if (!isA(queue)) throwError(illegalArgument("the queue is not a valid handle"));
   if (done == nullptr) throwError(illegalArgument("the callback is NULL"));
   queue_ = queue->shared;
@@ -32,7 +33,7 @@ c::Reply::Reply(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify c
   result_->push_back({.done = done, .user = user});
 }
 
-void c::Reply::operator()(const Error& error) const noexcept {
+void c::Completion::operator()(const Error& error) const noexcept {
   if (Result& result = result_->front(); error) {
     try {
       result.error = &(result.described = describe(error));
@@ -72,7 +73,7 @@ size_t klamm_queue_run(klamm_queue_t* queue) {
   if (!c::isA(queue) || !queue->shared->home.isCurrent()) return 0;
   const detail::CancellationGuard noCancel;
   const auto shared = queue->shared;  // a callback may free the handle
-  std::list<c::Reply::Result> results;
+  std::list<c::Completion::Result> results;
   {
     const MutexLock lock(shared->mutex);
     results.swap(shared->results);

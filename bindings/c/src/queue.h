@@ -14,12 +14,12 @@ namespace klamm::c {
 
 /// A callback for a backend, which passes one result to a klamm_queue_t. Copies share that result.
 /// Threading: any thread, once.
-class Reply {
+class Completion {
  public:
   using Classify = void (*)(klamm_error&);
 
   /// Allocates the result, so that it cannot be lost later. Throws IllegalArgumentException for an invalid argument.
-  Reply(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify classify = nullptr);
+  Completion(klamm_queue_t* queue, klamm_done_fn done, void* user, Classify classify = nullptr);
 
   void operator()(const Error& error) const noexcept;
   template <class Offsets>

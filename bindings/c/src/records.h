@@ -8,7 +8,7 @@
 #include "handle.h"
 
 /// Implements klamm_records_t: a poll's records, their memory and a read cursor. Threading: one thread at a time.
-struct klamm_records : klamm::c::Handle<klamm::c::Kind::Records> {
+struct klamm_records : klamm::c::Handle<klamm::c::HandleKind::Records> {
   klamm::detail::FetchedRecords fetched = {};
   std::size_t partition = 0;    // partition index of the next record to read
   std::size_t run = 0;          // index of the run within that partition

@@ -21,17 +21,17 @@ struct ItemResult {
   using Row =
       std::variant<PartitionRow, klamm_config_entry_t, klamm_acl_t, klamm_node_t, klamm_share_partition_offset_info_t>;
 
-  klamm_result_t seen = {
-      .struct_size = sizeof seen, .error = nullptr, .row_count = 0, .error_code = KLAMM_OK, .reserved = 0};
+  klamm_result_t view = {
+      .struct_size = sizeof view, .error = nullptr, .row_count = 0, .error_code = KLAMM_OK, .reserved = 0};
   klamm_error error = {};
-  Texts texts = {};
+  StringPool texts = {};
   std::vector<Row> rows = {};
 
   const char* keep(std::optional<std::string_view> text) { return texts.keep(text); }
 
   void add(const Row& row) {
     rows.push_back(row);
-    seen.row_count = rows.size();
+    view.row_count = rows.size();
   }
 
   void add(const TopicPartition& partition, const OffsetAndMetadata& at, std::int64_t timestamp = -1) {
@@ -63,15 +63,15 @@ struct ItemResult {
 }  // namespace klamm::c
 
 /// Implements klamm_results_t. Threading: one thread at a time.
-struct klamm_results : klamm::c::Handle<klamm::c::Kind::Results> {
+struct klamm_results : klamm::c::Handle<klamm::c::HandleKind::Results> {
   std::deque<klamm::c::ItemResult> items = {};  // a deque keeps addresses stable
   std::optional<klamm_cluster_t> cluster = {};
 
   klamm::c::ItemResult& add(const auto& /*key*/, const klamm::Error& error) {
     klamm::c::ItemResult& item = items.emplace_back();
     if (!error) return item;
-    item.seen.error = &(item.error = klamm::c::describe(error));
-    item.seen.error_code = item.error.code;
+    item.view.error = &(item.error = klamm::c::describe(error));
+    item.view.error_code = item.error.code;
     return item;
   }
 };

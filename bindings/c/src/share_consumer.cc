@@ -20,7 +20,7 @@ using namespace klamm;
 namespace {
 
 /// Sets *out, unless `out` is null. Returns the first partition's error.
-[[nodiscard]] Error giveAcknowledgements(const AcknowledgementResults& outcomes, klamm_results_t** out) {
+[[nodiscard]] Error outputAcknowledgements(const AcknowledgementResults& outcomes, klamm_results_t** out) {
   auto list = std::make_unique<klamm_results>();
   Error first;
   for (const auto& [partition, error] : outcomes) {
@@ -41,23 +41,23 @@ int32_t klamm_share_consumer_new(const klamm_config_t* config, klamm_share_consu
                                  klamm_error_t** error) {
   return c::guarded(config, error, [&]() -> Error {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
-    auto made = std::make_unique<klamm_share_consumer>();
-    Error wrong;
-    made->backend = detail::makeShareConsumerBackend(config->config, wrong);
-    if (!wrong) *consumer = made.release();
-    return wrong;
+    auto created = std::make_unique<klamm_share_consumer>();
+    Error failure;
+    created->backend = detail::makeShareConsumerBackend(config->config, failure);
+    if (!failure) *consumer = created.release();
+    return failure;
   });
 }
 
 void klamm_share_consumer_free(klamm_share_consumer_t* consumer) {
-  if (c::isA(consumer) && consumer->callbacks == 0) delete consumer;
+  if (c::isA(consumer) && consumer->callbackDepth == 0) delete consumer;
 }
 
 int32_t klamm_share_consumer_subscribe(klamm_share_consumer_t* consumer, const char* const* topics, size_t count,
                                        klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     std::vector<std::string> names;
-    if (Error wrong = c::namesOf(topics, count, names)) return wrong;
+    if (Error failure = c::namesOf(topics, count, names)) return failure;
     return consumer->backend->subscribe(std::move(names));
   });
 }
@@ -68,7 +68,7 @@ int32_t klamm_share_consumer_unsubscribe(klamm_share_consumer_t* consumer, klamm
 
 int32_t klamm_share_consumer_subscription(klamm_share_consumer_t* consumer, klamm_topics_t** topics,
                                           klamm_error_t** error) {
-  return c::giveSubscription(consumer, topics, error);
+  return c::outputSubscription(consumer, topics, error);
 }
 
 int32_t klamm_share_consumer_poll(klamm_share_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
@@ -92,7 +92,7 @@ int32_t klamm_share_consumer_acquisition_lock_timeout_ms(klamm_share_consumer_t*
   return c::guarded(consumer, error, [&]() -> Error {
     if (timeout_ms == nullptr) return c::illegalArgument("the output pointer for the timeout is NULL");
     std::optional<Millis> timeout;
-    if (Error wrong = consumer->backend->acquisitionLockTimeoutMs(timeout)) return wrong;
+    if (Error failure = consumer->backend->acquisitionLockTimeoutMs(timeout)) return failure;
     *timeout_ms = timeout.value_or(Millis(-1)).count();
     return {};
   });
@@ -103,8 +103,8 @@ int32_t klamm_share_consumer_commit_sync(klamm_share_consumer_t* consumer, int64
   if (results != nullptr) *results = nullptr;
   return c::guarded(consumer, error, [&]() -> Error {
     AcknowledgementResults outcomes;
-    if (Error wrong = consumer->backend->commitSync(c::timeoutOf(timeout_ms), outcomes)) return wrong;
-    return giveAcknowledgements(outcomes, results);
+    if (Error failure = consumer->backend->commitSync(c::timeoutOf(timeout_ms), outcomes)) return failure;
+    return outputAcknowledgements(outcomes, results);
   });
 }
 
@@ -123,7 +123,7 @@ int32_t klamm_share_consumer_set_acknowledgement_commit_callback(klamm_share_con
           for (const auto& [partition, offsets] : acknowledged)
             for (const std::int64_t offset : offsets) c::add(list, partition, offset);
           const klamm_error described = c::describe(outcome);
-          const c::InCallback mark(*consumer);
+          const c::CallbackScope scope(*consumer);
           callback(&list, outcome ? &described : nullptr, user);
         });
   });
@@ -150,19 +150,19 @@ int32_t klamm_share_consumer_commit_with_retries(klamm_share_consumer_t* consume
                                                  void* user, klamm_error_t** error) {
   if (results != nullptr) *results = nullptr;
   return c::guarded(consumer, error, [&] {
-    const c::Reply reply(queue, done, user);
+    const c::Completion completion(queue, done, user);
     const auto kept = std::make_shared<std::optional<AcknowledgementResults>>();
-    reply.finishWith([kept, results] {
+    completion.finishWith([kept, results] {
       if (!*kept) throw std::bad_alloc();
-      return giveAcknowledgements(**kept, results);
+      return outputAcknowledgements(**kept, results);
     });
-    return consumer->backend->commitWithRetries(c::timeoutOf(timeout_ms), [reply, kept](const auto& outcomes) {
+    return consumer->backend->commitWithRetries(c::timeoutOf(timeout_ms), [completion, kept](const auto& outcomes) {
       try {
         *kept = outcomes;
       } catch (const std::bad_alloc&) {
         kept->reset();
       }
-      reply(Error());
+      completion(Error());
     });
   });
 }
@@ -170,6 +170,6 @@ int32_t klamm_share_consumer_commit_with_retries(klamm_share_consumer_t* consume
 int32_t klamm_share_consumer_close_async(klamm_share_consumer_t* consumer, int64_t timeout_ms, klamm_queue_t* queue,
                                          klamm_done_fn done, void* user, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
-    return consumer->backend->closeAsync(closeTimeoutOf(timeout_ms), c::Reply(queue, done, user));
+    return consumer->backend->closeAsync(closeTimeoutOf(timeout_ms), c::Completion(queue, done, user));
   });
 }

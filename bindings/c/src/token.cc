@@ -12,7 +12,7 @@
 #include "error.h"
 
 /// Implements klamm_oauth_bearer_token_t. Threading: one thread at a time.
-struct klamm_oauth_bearer_token : klamm::c::Handle<klamm::c::Kind::Token> {
+struct klamm_oauth_bearer_token : klamm::c::Handle<klamm::c::HandleKind::Token> {
   klamm::OAuthBearerToken token = {};
   std::optional<std::string> failure = "it did not call klamm_oauth_bearer_token_set()";
 };

@@ -6,9 +6,9 @@ namespace klamm::c {
 
 void TopicRow::describe(const std::string& topicId, bool isInternal, std::int32_t partitionCount) {
   id = topicId;
-  seen.topic_id = id.c_str();
-  seen.is_internal = isInternal ? 1 : 0;
-  seen.partition_count = partitionCount;
+  view.topic_id = id.c_str();
+  view.is_internal = isInternal ? 1 : 0;
+  view.partition_count = partitionCount;
 }
 
 const std::vector<std::int32_t>& TopicRow::idsOf(const std::vector<Node>& of) {
@@ -40,14 +40,14 @@ c::TopicRow& klamm_topics::add(const std::string& name, const Error& error) {
   rows.emplace_back();
   c::TopicRow& row = rows.back();
   row.name = name;
-  row.seen.struct_size = sizeof row.seen;
-  row.seen.name = row.name.c_str();
-  row.seen.topic_id = "";
-  row.seen.partition_count = -1;
+  row.view.struct_size = sizeof row.view;
+  row.view.name = row.name.c_str();
+  row.view.topic_id = "";
+  row.view.partition_count = -1;
   if (error) {
     row.error = c::describe(error);
-    row.seen.error_code = row.error.code;
-    row.seen.error = &row.error;
+    row.view.error_code = row.error.code;
+    row.view.error = &row.error;
   }
   return row;
 }
@@ -55,7 +55,7 @@ c::TopicRow& klamm_topics::add(const std::string& name, const Error& error) {
 size_t klamm_topics_count(const klamm_topics_t* topics) { return c::isA(topics) ? topics->rows.size() : 0; }
 
 const klamm_topic_t* klamm_topics_at(const klamm_topics_t* topics, size_t index) {
-  return index < klamm_topics_count(topics) ? &topics->rows[index].seen : nullptr;
+  return index < klamm_topics_count(topics) ? &topics->rows[index].view : nullptr;
 }
 
 const klamm_topic_partition_info_t* klamm_topics_partition(const klamm_topics_t* topics, size_t index,

@@ -22,7 +22,7 @@ struct TopicRow {
   klamm_error error = {};
   std::deque<std::vector<std::int32_t>> nodes = {};
   std::vector<klamm_topic_partition_info_t> partitions = {};
-  klamm_topic_t seen = {};
+  klamm_topic_t view = {};
 
   void describe(const std::string& topicId, bool isInternal, std::int32_t partitionCount);
   void describe(const TopicDescription& topic);
@@ -34,7 +34,7 @@ struct TopicRow {
 }  // namespace klamm::c
 
 /// Implements klamm_topics_t. Threading: one thread at a time.
-struct klamm_topics : klamm::c::Handle<klamm::c::Kind::Topics> {
+struct klamm_topics : klamm::c::Handle<klamm::c::HandleKind::Topics> {
   std::deque<klamm::c::TopicRow> rows = {};  // a deque keeps addresses stable
 
   klamm::c::TopicRow& add(const std::string& name, const klamm::Error& error);
@@ -44,12 +44,12 @@ namespace klamm::c {
 
 /// Gets the topics that either kind of consumer has subscribed to.
 template <class Consumer>
-[[nodiscard]] std::int32_t giveSubscription(Consumer* consumer, klamm_topics_t** topics,
-                                            klamm_error_t** error) noexcept {
+[[nodiscard]] std::int32_t outputSubscription(Consumer* consumer, klamm_topics_t** topics,
+                                              klamm_error_t** error) noexcept {
   return guarded(consumer, error, [&]() -> Error {
     if (topics == nullptr) return illegalArgument("the output pointer for the topics is NULL");
     std::vector<std::string> names;
-    if (Error wrong = consumer->backend->subscription(names)) return wrong;
+    if (Error failure = consumer->backend->subscription(names)) return failure;
     auto list = std::make_unique<klamm_topics>();
     for (const std::string& name : names) list->add(name, {});
     *topics = list.release();

@@ -9,7 +9,7 @@
 using namespace klamm;
 
 /// Implements klamm_group_metadata_t. Threading: immutable.
-struct klamm_group_metadata : c::Handle<c::Kind::GroupMetadata> {
+struct klamm_group_metadata : c::Handle<c::HandleKind::GroupMetadata> {
   ConsumerGroupMetadata value = {};
 };
 
@@ -50,7 +50,7 @@ int32_t klamm_producer_begin_transaction(klamm_producer_t* producer, klamm_error
 int32_t klamm_producer_send_offsets_to_transaction(klamm_producer_t* producer, const klamm_partitions_t* offsets,
                                                    const klamm_group_metadata_t* group, klamm_error_t** error) {
   return transact(producer, error, [&] {
-    if (Error wrong = checkGroupOffsets(offsets, group)) return wrong;
+    if (Error failure = checkGroupOffsets(offsets, group)) return failure;
     return producer->backend->sendOffsetsToTransaction(c::offsetsIn(*offsets), group->value);
   });
 }
@@ -81,21 +81,21 @@ void klamm_group_metadata_free(klamm_group_metadata_t* group) {
 int32_t klamm_producer_init_transactions_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                void* user, klamm_error_t** error) {
   return transact(producer, error, [&]() -> Error {
-    return producer->backend->initTransactionsAsync(c::Reply(queue, done, user, classify));
+    return producer->backend->initTransactionsAsync(c::Completion(queue, done, user, classify));
   });
 }
 
 int32_t klamm_producer_commit_transaction_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                 void* user, klamm_error_t** error) {
   return transact(producer, error, [&]() -> Error {
-    return producer->backend->commitTransactionAsync(c::Reply(queue, done, user, classify));
+    return producer->backend->commitTransactionAsync(c::Completion(queue, done, user, classify));
   });
 }
 
 int32_t klamm_producer_abort_transaction_async(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                void* user, klamm_error_t** error) {
   return transact(producer, error, [&]() -> Error {
-    return producer->backend->abortTransactionAsync(c::Reply(queue, done, user, classify));
+    return producer->backend->abortTransactionAsync(c::Completion(queue, done, user, classify));
   });
 }
 
@@ -103,8 +103,8 @@ int32_t klamm_producer_send_offsets_to_transaction_async(klamm_producer_t* produ
                                                          const klamm_group_metadata_t* group, klamm_queue_t* queue,
                                                          klamm_done_fn done, void* user, klamm_error_t** error) {
   return transact(producer, error, [&]() -> Error {
-    if (Error wrong = checkGroupOffsets(offsets, group)) return wrong;
+    if (Error failure = checkGroupOffsets(offsets, group)) return failure;
     return producer->backend->sendOffsetsToTransactionAsync(c::offsetsIn(*offsets), group->value,
-                                                            c::Reply(queue, done, user, classify));
+                                                            c::Completion(queue, done, user, classify));
   });
 }
