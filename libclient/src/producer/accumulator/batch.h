@@ -22,6 +22,9 @@ namespace klamm::producer {
 
 struct BatchQueue;
 
+/// The error of records that are dropped because their transaction will not commit (KIP-654).
+inline constexpr ErrorCode kDroppedRecord = ErrorCode::TransactionAborted;
+
 /// Producer id and epoch from InitProducerId. Threading: value type.
 struct ProducerIdentity {
   std::int64_t id = record::kNoProducerId;

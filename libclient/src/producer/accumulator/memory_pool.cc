@@ -25,6 +25,11 @@ constexpr std::int64_t kSpareBytes = std::int64_t{2} << 20;
 
 }  // namespace
 
+Error noMemoryFor(std::size_t bytes) {
+  return {ErrorCode::BufferExhausted,
+          fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes)};
+}
+
 /// Each chunk that was lent keeps the pool alive, so all bytes are back now.
 MemoryPool::~MemoryPool() {
   std::size_t kept = 0;
@@ -105,8 +110,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   if (self.granted) return {};
   withdraw(self);
   if (!mayWait_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
-  return fail(ErrorCode::BufferExhausted,
-              fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes));
+  return fail(noMemoryFor(bytes));
 }
 
 void MemoryPool::withdraw(const Waiter& waiter) {

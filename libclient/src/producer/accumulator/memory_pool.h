@@ -16,6 +16,9 @@
 
 namespace klamm::producer {
 
+/// Returns the error of a wait for memory that has timed out.
+[[nodiscard]] Error noMemoryFor(std::size_t bytes);
+
 /// Counts the bytes in use and blocks senders in FIFO order when none are left. A small request does not overtake a
 /// large one.
 ///

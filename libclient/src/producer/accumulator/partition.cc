@@ -42,4 +42,8 @@ void BatchQueue::insertInOrder(std::unique_ptr<Batch>&& batch) {
   *batches.insert(at, nullptr) = std::move(batch);
 }
 
+bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
+  return sequence == (lastAcked < 0 ? 0 : record::incrementSequence(lastAcked, 1));
+}
+
 }  // namespace klamm::producer

@@ -73,7 +73,7 @@ void QueuedRecords::releaseRoom(QueuedRecord& record) noexcept {
   bytes_ -= std::exchange(record.share, 0);
 }
 
-void QueuedRecords::visit(Topic& topic, const std::function<Step(QueuedRecord&)>& visitor) {
+void QueuedRecords::visit(Topic& topic, const std::function<VisitAction(QueuedRecord&)>& visitor) {
   std::list<QueuedRecord>* records = nullptr;
   std::list<QueuedRecord>::iterator at;
   std::uint64_t last = 0;
@@ -87,18 +87,18 @@ void QueuedRecords::visit(Topic& topic, const std::function<Step(QueuedRecord&)>
   }
   std::size_t heldFrom = Topic::kNotHeld;
   for (bool isOver = false; !isOver;) {
-    const Step step = visitor(*at);
+    const VisitAction action = visitor(*at);
     std::list<QueuedRecord> gone;  // destroys the callback without the lock
-    if (step == Step::Remove) releaseRoom(*at);
-    if (step == Step::Skip) heldFrom = std::min(heldFrom, at->partitionsNeeded());
+    if (action == VisitAction::Remove) releaseRoom(*at);
+    if (action == VisitAction::Skip) heldFrom = std::min(heldFrom, at->partitionsNeeded());
     const MutexLock lock(mutex_);
-    if (step == Step::Skip) ++at;
-    if (step == Step::Remove) {
+    if (action == VisitAction::Skip) ++at;
+    if (action == VisitAction::Remove) {
       gone.splice(gone.end(), *records, at++);
       ++removed_;
     }
     if (at == records->end()) topic.heldFrom = heldFrom;  // otherwise it may stay too low until the next visit
-    isOver = step == Step::Stop || at == records->end() || at->number > last;
+    isOver = action == VisitAction::Stop || at == records->end() || at->number > last;
     if (records->empty()) queues_.erase(topic.name);
     if (!gone.empty()) outstanding_.end(gone.front().generation);
     KLAMM_CHECK(!queues_.empty() || (empty() && bytes() == 0));

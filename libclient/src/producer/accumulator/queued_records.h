@@ -66,10 +66,10 @@ class QueuedRecords {
   /// Sets a hook that push() runs under the lock. It must lead to a visit(). Set it before first use.
   void onPush(std::function<void()> hook) { onPush_ = std::move(hook); }
 
-  enum class Step : std::uint8_t { Remove, Skip, Stop };
+  enum class VisitAction : std::uint8_t { Remove, Skip, Stop };
   /// Calls `visitor` without the lock for the records that are in the topic's queue now, oldest first. Before it
   /// returns Remove, the record must be in a batch, or its callback must have run.
-  void visit(Topic& topic, const std::function<Step(QueuedRecord&)>& visitor) KLAMM_EXCLUDES(mutex_);
+  void visit(Topic& topic, const std::function<VisitAction(QueuedRecord&)>& visitor) KLAMM_EXCLUDES(mutex_);
   /// Gives a record's memory back before its removal.
   void releaseRoom(QueuedRecord& record) noexcept;
   /// Iterates over the topics that have records. Null is the start and the end.

@@ -9,7 +9,6 @@
 #include "base/time_limit.h"
 #include "client/logging/stderr_log.h"
 #include "producer/accumulator/partition.h"
-#include "producer/transaction/transaction_core.h"
 
 namespace klamm::producer {
 

@@ -22,7 +22,6 @@
 #include "client/metadata/metadata.h"
 #include "producer/accumulator/batch_limit.h"
 #include "producer/accumulator/partition.h"
-#include "producer/sender/send_metrics.h"
 #include "record/batch_builder.h"
 
 namespace klamm::producer {
@@ -63,6 +62,14 @@ struct NameKey {
     std::memcpy(&word, text, sizeof(word));
     return word;
   }
+};
+
+/// The totals of one topic. Threading: value type.
+struct SendCounts {
+  std::uint64_t sent = 0;     ///< records sent, including retries
+  std::uint64_t bytes = 0;    ///< the size of their batches
+  std::uint64_t errors = 0;   ///< records that failed permanently
+  std::uint64_t retries = 0;  ///< records scheduled for retry
 };
 
 /// Threading: `name` and `key` are constant. Atomics need no lock. The sender's lock guards the rest.

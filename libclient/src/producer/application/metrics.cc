@@ -1,12 +1,9 @@
-// The part of NetworkProducer that reports the metrics.
-
-#include <klamm/exceptions.h>
+#include "producer/application/metrics.h"
 
 #include <chrono>
 #include <string>
 
 #include "client/metrics/metric_group.h"
-#include "producer/application/network_producer.h"
 
 namespace klamm::producer {
 namespace {
@@ -29,21 +26,19 @@ void addSendMetrics(const client::MetricGroup& group, const SendMetrics& metrics
 
 }  // namespace
 
-Metrics NetworkProducer::metrics() const {
-  if (!owningProcess_.isCurrent()) throwError(checkUsable("metrics()"));
-  const std::string& id = client_->settings().clientId;
-  SendReport report = sender_.metrics();
-  report.total.errors += unbatchedErrors_;
-  const client::NetworkStats network = client_->network().stats();
-  const client::Snapshot cluster = client_->metadata().snapshot();
-  const TimePoint now = clock_.now();
+Metrics producerMetrics(const SendReport& report, const RecordAccumulator& accumulator, client::Client& client,
+                        const Clock& clock) {
+  const std::string& id = client.settings().clientId;
+  const client::NetworkStats network = client.network().stats();
+  const client::Snapshot cluster = client.metadata().snapshot();
+  const TimePoint now = clock.now();
   Metrics metrics;
   const client::MetricGroup group{metrics, "producer-metrics", {{"client-id", id}}};
   addRecordCounts(group, report.total);
   addSendMetrics(group, report.metrics, now);
-  group.add("buffer-total-bytes", settings_.bufferMemory);
-  group.add("buffer-available-bytes", accumulator_.pool().available());
-  group.add("bufferpool-wait-time-ns-total", std::chrono::nanoseconds(accumulator_.pool().waitTime()).count());
+  group.add("buffer-total-bytes", accumulator.settings().bufferMemory);
+  group.add("buffer-available-bytes", accumulator.pool().available());
+  group.add("bufferpool-wait-time-ns-total", std::chrono::nanoseconds(accumulator.pool().waitTime()).count());
   group.add("metadata-age", cluster->updatedAt == TimePoint()
                                 ? client::kNoValue
                                 : std::chrono::duration<double>(now - cluster->updatedAt).count());

@@ -4,12 +4,9 @@
 #include <klamm/detail/producer_backend.h>
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <new>
-#include <optional>
 #include <string>
-#include <thread>
 
 #include "base/clock.h"
 #include "base/process.h"
@@ -22,12 +19,16 @@
 #include "producer/application/alarm.h"
 #include "producer/application/buffer_watch.h"
 #include "producer/application/loop_waits.h"
+#include "producer/application/queued_record_driver.h"
+#include "producer/application/record_appender.h"
+#include "producer/application/refused_sends.h"
+#include "producer/application/topic_lookup.h"
 #include "producer/sender/sender_driver.h"
 #include "producer/settings.h"
 
 namespace klamm::producer {
 
-/// Implements send() on the application's thread, and owns the sender and its timer.
+/// Implements the public calls, and owns the parts of the producer.
 ///
 /// Threading: any thread. On the I/O thread, close() only marks the producer as closed.
 class NetworkProducer final : public detail::ProducerBackend {
@@ -65,14 +66,6 @@ class NetworkProducer final : public detail::ProducerBackend {
  private:
   using SendMode = detail::SendMode;
 
-  /// What a refused record needs before it can be appended.
-  struct RefusedSend {
-    std::string topic = {};
-    std::int32_t partition = -1;
-    std::size_t bytes = 0;  ///< 0 for tryPartitionCount()
-    TimePoint refusedAt = {};
-  };
-
   /// The fast path of send(). If the record needs a wait, a new batch or further checks, does nothing and returns a
   /// null queue.
   [[nodiscard]] RecordAccumulator::AppendResult appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
@@ -86,36 +79,10 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Error enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, SendMode mode,
                               const Error& refusal);
   [[nodiscard]] bool queuesInCallback(const detail::BytesRecord& record, const Error& refusal);
-  void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
-  /// Returns null if the snapshot lacks the topic or partition, and requests an update.
-  /// A denial in the snapshot is an error only if it arrived after `since`.
-  [[nodiscard]] Result<Topic*> findTopic(std::string_view name, std::int32_t partition,
-                                         const client::ClusterSnapshot& snapshot, TimePoint since);
-  /// Returns the record's topic, waiting for its partition table if necessary.
-  [[nodiscard]] Result<Topic*> usableTopic(const detail::BytesRecord& record, TimePoint& deadline);
-  [[nodiscard]] Result<Topic*> awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline);
-  [[nodiscard]] std::string describeMissingTopic(std::string_view name, std::int32_t partition, const Error& wait);
-  [[nodiscard]] Result<std::int32_t> choosePartition(const Topic& topic, const detail::BytesRecord& record) const;
-  [[nodiscard]] bool isSmall(const detail::BytesRecord& record) const noexcept;
-  [[nodiscard]] Status checkSize(const detail::BytesRecord& record) const;
-  [[nodiscard]] Result<RecordAccumulator::AppendResult> append(const detail::BytesRecord& record,
-                                                               SendCallback& callback, unsigned pauses, bool mayBlock,
-                                                               const QueuedRecord* queued = nullptr);
-  /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
-  void afterAppend(const RecordAccumulator::AppendResult& appended) noexcept;
-  /// Drives the sender. If memory runs out, leaves the work to the I/O thread.
-  void driveOrDefer() noexcept;
-  void deferDrive() noexcept;
-  void wakeSender(const RecordAccumulator::AppendResult& appended);
-  void touch(Topic& topic);
-  /// Blocks briefly if batches fill faster than their broker accepts them.
-  void applyBackpressure(const BatchQueue& queue);
   [[nodiscard]] std::unique_ptr<TransactionDriver> makeTransactions(Random& random);
   [[nodiscard]] Error transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
   [[nodiscard]] Error checkTransactional(TransactionCall call) const;
-  [[nodiscard]] static Error checkOffsets(const OffsetMap& offsets, const ConsumerGroupMetadata& group);
-  [[nodiscard]] static Error flushTimedOut(Millis timeout);
-  /// Returns why `call` is refused: this is a forked child, or the producer has failed or is closed.
+  /// Returns why `call`, such as "send", is refused: this is a forked child, or the producer has failed or is closed.
   [[nodiscard]] Error checkUsable(std::string_view call) const;
   [[nodiscard]] Error failure() const { return failed_.load(std::memory_order_acquire) ? failure_ : Error(); }
   /// Completes all pending calls after the client has failed. Runs on the I/O thread.
@@ -125,31 +92,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// Fails the remaining records with Closed. Runs on the I/O thread.
   void abortRecords();
 
-  // The calls that never block: network_producer_async.cc. Their continuations run on the I/O thread.
+  // The calls that never block take the same steps as the others, but wait in LoopWaits and continue on the I/O thread.
   [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
-  [[nodiscard]] RefusedSend needOf(const detail::BytesRecord& record) const;
-  /// Returns the topic's denial if it has arrived since this thread's last send for that topic was refused.
-  [[nodiscard]] Error takeDenial(std::string_view topic);
-  /// Waits for the topic's metadata, and then for memory and its queued records. Call it on the I/O thread.
-  void whenSatisfied(const RefusedSend& refused, TimePoint deadline, const DoneCallback& then);
-  void whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
-  /// Schedules appendQueued(), unless no record is queued.
-  void wakeQueued();
-  /// Appends or fails all queued records that need not wait any longer.
-  void appendQueued();
-  /// These return false if a record waits for memory.
-  [[nodiscard]] bool appendQueued(Topic& topic);
-  [[nodiscard]] bool appendQueued(QueuedRecord& queued);
-  /// Waits for the metadata that `first` lacks, until its deadline.
-  void lookUp(Topic& topic, const QueuedRecord& first);
-  /// Fails the queued records that lack metadata. After a timeout, spares those with a deadline after `now`.
-  void failLookup(Topic& topic, const Error& error, TimePoint now);
-  /// Fails a queued record and its transaction.
-  void failQueued(QueuedRecord& queued, const Error& error);
-  /// Fails all queued records, once their transaction or the producer has ended.
-  void dropQueued(const Error& error);
-  void dropQueued(Topic& topic, const Error& error);
-  void reportQueued(QueuedRecord& queued, const Error& error) noexcept;
   /// Sends all records now, and waits for their callbacks.
   void afterRecords(TimePoint deadline, std::function<void(bool isMet)> then);
   [[nodiscard]] Error transactAsync(TransactionCall call, DoneCallback callback,
@@ -164,28 +108,24 @@ class NetworkProducer final : public detail::ProducerBackend {
   const ProducerSettings settings_;
   const Clock& clock_;
   const std::shared_ptr<Partitioner> partitioner_;
-  const bool sendsOnCaller_;  ///< the thread that fills a batch also sends it
+  std::atomic<bool> closing_ = false;
   RecordAccumulator accumulator_;
   std::unique_ptr<client::Client> client_;
   Alarm alarm_;                                            ///< for the sender's tick()
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
-  Alarm queuedAlarm_;  ///< for appendQueued()
   BufferWatch bufferWatch_{client_->loop(), accumulator_.pool(), client_->log()};
   net::SpareTimer spareTimer_{client_->loop(), [this] { accumulator_.freeSpares(); }};
-  client::StallLog partitionLog_{client_->log(), {.activity = "send to", .advice = "send() fails after max.block.ms"}};
-  /// Set while a queued record waits for memory. I/O thread only.
-  std::optional<RecordAccumulator::LingerSuspension> noLinger_;
+  client::StallLog stalls_{client_->log(), {.activity = "send to", .advice = "send() fails after max.block.ms"}};
   LoopWaits waits_;
+  TopicLookup topics_;
+  RecordAppender appender_;
+  QueuedRecordDriver queued_;
+  RefusedSends refused_;
   client::PendingCallbacks callbacks_;
-  Mutex refusedMutex_;
-  std::map<std::thread::id, RefusedSend> refused_
-      KLAMM_GUARDED_BY(refusedMutex_);  ///< for each thread's whenWritable()
   const std::shared_ptr<FutureLink> futures_ = std::make_shared<FutureLink>(
-      client_->log(), settings_.adaptsLinger ? [this] { deferDrive(); } : std::function<void()>());
+      client_->log(), settings_.adaptsLinger ? [this] { sender_.deferDrive(); } : std::function<void()>());
   std::uint64_t listener_ = 0;
-  std::atomic<std::uint64_t> unbatchedErrors_ = 0;  ///< records that failed before they were in a batch
-  std::atomic<bool> closing_ = false;
   std::atomic<bool> failed_ = false;
   bool isClosedByCallback_ = false;  ///< I/O thread only
   Error failure_;                    ///< constant once failed_ is set

@@ -1,24 +1,11 @@
-// The part of Sender that keeps large batches from failing, duplicating or reordering records.
-//
-// A grown batch is split although it may be stored, or may still arrive, in two cases: its broker has had a setback
-// (see RequestLimit), or its retry is "too large", which a broker checks before it looks for a duplicate. The parts
-// keep their sequences, so the broker stores either them or the whole. The first part tells which:
-//
-//     accepted       the whole was not stored, and a late copy is out of order; the other parts follow
-//     out of order   the leader has the whole; once that is replicated, all parts succeed without an offset
-//     invalid        the next part takes its sequence, and tells instead
-//
-// "Out of order" has a second explanation if an earlier batch was abandoned, or if an unclean election has lost earlier
-// records. All parts then fail.
-//
-// Kafka's producer would renumber the parts and write them again. We do the same for a batch that did not grow.
+#include "producer/sender/batch_splitter.h"
 
 #include <algorithm>
 #include <new>
 #include <utility>
 
 #include "base/check.h"
-#include "producer/sender/sender.h"
+#include "producer/sender/split.h"
 #include "protocol/special_timestamps.h"
 
 namespace klamm::producer {
@@ -72,7 +59,17 @@ Error unknownOutcome() {
 
 }  // namespace
 
-void Sender::setSizes(Batch& batch) const noexcept {
+BatchSplitter::BatchSplitter(RecordAccumulator& accumulator, IdempotentState& idempotence, BatchCompleter& completer,
+                             client::StallLog& stalls, const Clock& clock, const Log& log)
+    : accumulator_(accumulator),
+      settings_(accumulator.settings()),
+      idempotence_(idempotence),
+      completer_(completer),
+      stalls_(stalls),
+      clock_(clock),
+      log_(log) {}
+
+void BatchSplitter::setSizes(Batch& batch) const noexcept {
   batch.size = batch.builder.estimatedSize(batch.queue.topic.ratio.load(std::memory_order_relaxed));
   batch.plainSize = batch.builder.plainSize();
   batch.isGrown = settings_.growsBatches() && batch.builder.count() > 1 &&
@@ -81,12 +78,12 @@ void Sender::setSizes(Batch& batch) const noexcept {
 
 /// If a grown batch is rejected, a smaller one after it must not be accepted. Only sequences prevent that, and only
 /// while the broker knows the producer. A size that is on trial goes alone too, so that it costs one rejection.
-bool Sender::goesAlone(const Batch& batch, TimePoint now) const noexcept {
+bool BatchSplitter::goesAlone(const Batch& batch, TimePoint now) const noexcept {
   return batch.isGrown && (!settings_.idempotent || stateOf(batch.queue).acknowledgedAt < now - kSurelyRemembered ||
                            !batch.queue.topic.limit.isProven(batch.plainSize));
 }
 
-std::size_t Sender::split(Batch& whole, std::size_t limit) {
+std::size_t BatchSplitter::split(Batch& whole, std::size_t limit) {
   PartitionSequences& sequences = stateOf(whole.queue).sequences;
   std::vector<Batch*> parts;
   try {
@@ -103,7 +100,7 @@ std::size_t Sender::split(Batch& whole, std::size_t limit) {
   return parts.size();
 }
 
-void Sender::learnLimit(Request& request, ErrorCode error) {
+void BatchSplitter::learnLimit(DrainedRequest& request, ErrorCode error) {
   if (!settings_.growsBatches()) return;
   RequestLimit& limit = request.node->limit;
   const TimePoint now = clock_.now();
@@ -125,7 +122,7 @@ void Sender::learnLimit(Request& request, ErrorCode error) {
     log_.info("broker {} did not respond to {} bytes; sending smaller batches", request.node->id, request.bytes());
 }
 
-std::size_t Sender::allowedSize(const Topic& topic, const Node& node) const noexcept {
+std::size_t BatchSplitter::allowedSize(const Topic& topic, const BrokerState& node) const noexcept {
   if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
   const std::size_t usual = topic.ungrownSize(settings_.batchSize);
   // A grown batch then travels alone, so it must carry more than the requests that it displaces.
@@ -135,7 +132,7 @@ std::size_t Sender::allowedSize(const Topic& topic, const Node& node) const noex
 
 /// Only an unchanged retry gets a certain result with offsets, so a batch that was sent needs a setback to be split. A
 /// new leader or an abandoned batch would make the parts' result less certain still; the whole then gets another try.
-bool Sender::needsSplit(const Batch& first, const Node& node) const noexcept {
+bool BatchSplitter::needsSplit(const Batch& first, const BrokerState& node) const noexcept {
   if (!first.isGrown) return false;
   if (first.encoded.empty()) return first.plainSize > allowedSize(first.queue.topic, node);
   const PartitionSendState& state = stateOf(first.queue);
@@ -146,7 +143,7 @@ bool Sender::needsSplit(const Batch& first, const Node& node) const noexcept {
   return node.limit.hadSetbackSince(since) && first.size > std::max(node.limit.allowed(), settings_.batchSize);
 }
 
-void Sender::splitFirst(BatchQueue& queue, Batch& first, const Node& node) {
+void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const BrokerState& node) {
   if (split(first, allowedSize(queue.topic, node)) == 0) return;
   std::unique_ptr<Batch> whole;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
@@ -155,7 +152,7 @@ void Sender::splitFirst(BatchQueue& queue, Batch& first, const Node& node) {
   accumulator_.markChanged(queue);
 }
 
-bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actions& actions) {
+bool BatchSplitter::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, SenderActions& actions) {
   const bool isTooLarge =
       error == ErrorCode::MessageTooLarge || (batch->isGrown && error == ErrorCode::RecordListTooLarge);
   // One invalid record fails its whole batch, which must not cost more records than batch.size would.
@@ -172,7 +169,7 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
   const std::size_t parts = split(*batch, limit);
   if (parts == 0 && !batch->isGrown) return false;
   if (parts == 0) {  // out of memory
-    retry(std::move(batch), Error(error), actions);
+    completer_.retry(std::move(batch), Error(error), actions);
     return true;
   }
   if (batch->isGrown) {
@@ -189,22 +186,22 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
   return true;
 }
 
-bool Sender::resolveWhole(std::unique_ptr<Batch>& part, const Error& error, Actions& actions) {
+bool BatchSplitter::resolveWhole(std::unique_ptr<Batch>& part, const Error& error, SenderActions& actions) {
   BatchQueue& queue = part->queue;
   if (IdempotentState::isStoredInWhole(stateOf(queue).sequences, *part)) {
     beginWait(std::move(part), error, actions);
     return true;
   }
   if (!IdempotentState::isInDoubt(stateOf(queue).sequences, *part)) return false;
-  const Error unknown = describe(*part, unknownOutcome());
-  failBatch(*part, unknown, true, actions);
+  const Error unknown = completer_.describe(*part, unknownOutcome());
+  completer_.failBatch(*part, unknown, true, actions);
   failParts(queue, *part->wholeEnd, unknown, actions);
   return true;
 }
 
 /// The rejection does not wait for the followers, as an acknowledgement would. So we look up the leader's log end
 /// offset, and then wait for its high watermark. If the leader changes meanwhile, the part is sent again.
-void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Actions& actions) {
+void BatchSplitter::beginWait(std::unique_ptr<Batch>&& part, const Error& error, SenderActions& actions) {
   PartitionSendState& state = stateOf(part->queue);
   part->maybeWritten = true;
   const AcknowledgedEnd& earlier = state.acknowledgedEnd;
@@ -215,10 +212,10 @@ void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Action
                   .leaderEpoch = state.leaderEpoch,
                   .step = hadElection && dependsOnHistory(state.sequences) ? WaitStep::Epoch : WaitStep::Offsets};
   }
-  retry(std::move(part), error, actions);
+  completer_.retry(std::move(part), error, actions);
 }
 
-TimePoint Sender::continueWait(BatchQueue& queue, TimePoint now, Actions& actions) {
+TimePoint BatchSplitter::continueWait(BatchQueue& queue, TimePoint now, SenderActions& actions) {
   stalls_.fail(subjectOf(queue), {ErrorCode::None, "the leader must first replicate an earlier batch"}, now,
                {.node = stateOf(queue).leader});
   ReplicationWait& wait = *stateOf(queue).wait;
@@ -245,7 +242,7 @@ TimePoint Sender::continueWait(BatchQueue& queue, TimePoint now, Actions& action
   return wait.lookUpAt = TimePoint::max();  // the response will drive again
 }
 
-Batch* Sender::waitingPart(BatchQueue& queue) {
+Batch* BatchSplitter::waitingPart(BatchQueue& queue) {
   if (stateOf(queue).sequences.isRecreated) return nullptr;  // the lookup may have reached another log
   const SpinGuard guard(queue.lock);
   Batch* const first = queue.batches.empty() ? nullptr : queue.batches.front().get();
@@ -253,8 +250,8 @@ Batch* Sender::waitingPart(BatchQueue& queue) {
 }
 
 /// As for a consumer, a record has survived if its leader epoch is still in the log and ends after it.
-void Sender::onLookup(BatchQueue& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result,
-                      Actions& actions) {
+void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result,
+                             SenderActions& actions) {
   PartitionSendState& state = stateOf(queue);
   if (!state.wait) return;
   const Batch* const part = waitingPart(queue);
@@ -276,7 +273,8 @@ void Sender::onLookup(BatchQueue& queue, const Result<protocol::OffsetForLeaderE
 
 /// The record was lost, or it was acknowledged in a later epoch than we knew. No offset or epoch tells which. This
 /// lookup does, but it needs the permission to read the topic, so it comes last.
-void Sender::onLookup(BatchQueue& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions) {
+void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::DescribeProducersResponse>& result,
+                             SenderActions& actions) {
   PartitionSendState& state = stateOf(queue);
   if (!state.wait) return;
   const Batch* const part = waitingPart(queue);
@@ -290,12 +288,13 @@ void Sender::onLookup(BatchQueue& queue, const Result<protocol::DescribeProducer
     wait.lookUpAt = clock_.now();
     state.wait = wait;
   } else {
-    failParts(queue, *part->wholeEnd, describe(*part, unknownOutcome()), actions);
-    releaseHeld(actions);
+    failParts(queue, *part->wholeEnd, completer_.describe(*part, unknownOutcome()), actions);
+    completer_.releaseHeld(actions);
   }
 }
 
-void Sender::onLookup(BatchQueue& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions) {
+void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::ListOffsetsResponse>& result,
+                             SenderActions& actions) {
   PartitionSendState& state = stateOf(queue);
   if (!state.wait) return;
   const std::int64_t offset = offsetIn(result);
@@ -306,17 +305,17 @@ void Sender::onLookup(BatchQueue& queue, const Result<protocol::ListOffsetsRespo
   if (offset < 0 || (offset < wait.end && clock_.now() - part->drainedAt >= settings_.requestTimeout)) {
     actions.metadataUpdate = "an offset lookup failed";
   } else if (wait.end < 0 || offset < wait.end) {
-    wait.lookUpAt = wait.end < 0 ? clock_.now() : clock_.now() + backoff(1);
+    wait.lookUpAt = wait.end < 0 ? clock_.now() : clock_.now() + completer_.backoff(1);
     wait.end = std::max(wait.end, offset);
     state.wait = wait;
   } else {
     state.acknowledgedEnd.moveTo(wait.end, wait.leader, wait.leaderEpoch);
     succeedParts(queue, *part->wholeEnd, actions);
-    releaseHeld(actions);
+    completer_.releaseHeld(actions);
   }
 }
 
-void Sender::succeedParts(BatchQueue& queue, std::int32_t wholeEnd, Actions& actions) {
+void BatchSplitter::succeedParts(BatchQueue& queue, std::int32_t wholeEnd, SenderActions& actions) {
   log_.debug("{}-{}: the broker already has the batch that was split", queue.topic.name, queue.partition);
   const SpinGuard guard(queue.lock);
   for (bool isLast = false; !isLast && !queue.batches.empty() && queue.batches.front()->wholeEnd;) {
@@ -326,15 +325,16 @@ void Sender::succeedParts(BatchQueue& queue, std::int32_t wholeEnd, Actions& act
     isLast = part.lastSequence() == wholeEnd;
     part.encodedIdentity = part.identity;
     part.encodedSequence = part.baseSequence;
-    succeed(part, -1, record::kNoTimestamp, actions);
+    completer_.succeed(part, -1, record::kNoTimestamp, actions);
     queue.batches.pop_front();
   }
   accumulator_.markChanged(queue);
 }
 
-void Sender::failParts(BatchQueue& queue, std::int32_t wholeEnd, const Error& error, Actions& actions) {
+void BatchSplitter::failParts(BatchQueue& queue, std::int32_t wholeEnd, const Error& error, SenderActions& actions) {
   const SpinGuard guard(queue.lock);
-  while (!queue.batches.empty() && queue.batches.front()->wholeEnd == wholeEnd) failFirst(queue, error, actions);
+  while (!queue.batches.empty() && queue.batches.front()->wholeEnd == wholeEnd)
+    completer_.failFirst(queue, error, actions);
 }
 
 }  // namespace klamm::producer

@@ -34,10 +34,6 @@ bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
   return distance != 0 && distance < 0x40000000U;
 }
 
-bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
-  return sequence == (lastAcked < 0 ? 0 : record::incrementSequence(lastAcked, 1));
-}
-
 bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch& first) const noexcept {
   if (!identity_.valid()) return false;
   if (first.hasSequence()) {

@@ -7,36 +7,12 @@
 #include <vector>
 
 #include "base/result.h"
-#include "producer/accumulator/batch.h"
+#include "producer/accumulator/partition.h"
 
 namespace klamm::producer {
 
 /// Returns true if `sequence` comes after `other`. Sequences wrap at 2^31, so "after" means ahead by less than 2^30.
 [[nodiscard]] bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept;
-
-/// The sequences of one partition.
-///
-///     acknowledged          in flight (sent or waiting to be sent again)      not drained yet
-///     0 ... lastAcked | inFlight[0] | inFlight[1] | ...  | next
-///
-/// Threading: guarded by the sender's lock.
-struct PartitionSequences {
-  ProducerIdentity identity = {};
-  std::int32_t next = 0;
-  std::int32_t lastAcked = -1;
-  std::int64_t lastAckedOffset = -1;  ///< -1 before the first acknowledgement; the maximum if that had no offset
-  std::vector<Batch*> inFlight = {};  ///< in sequence order
-  std::uint64_t numbered = 0;         ///< number of batches that were assigned a sequence
-  /// The sequence that follows an abandoned batch. No new batch is sent until we know whether the broker wrote the
-  /// abandoned one.
-  std::optional<std::int32_t> unresolved = {};
-  std::int64_t ackedProducerId = record::kNoProducerId;  ///< producer id of the last acknowledged batch, in any epoch
-  bool rewrite = false;      ///< restart the sequences; without transactions, at the next epoch
-  bool isRecreated = false;  ///< the rewrite is due to a new topic with the same name
-
-  /// Returns true if `sequence` directly follows the last acknowledged one.
-  [[nodiscard]] bool isNext(std::int32_t sequence) const noexcept;
-};
 
 /// Idempotence of one producer: Kafka's rules for a producer without transactions (KIP-98, 360 and 794).
 ///

@@ -7,16 +7,9 @@
 #include <vector>
 
 #include "client/metrics/windowed_stat.h"
+#include "producer/accumulator/topic.h"
 
 namespace klamm::producer {
-
-/// The totals of one topic. Threading: value type.
-struct SendCounts {
-  std::uint64_t sent = 0;     ///< records sent, including retries
-  std::uint64_t bytes = 0;    ///< the size of their batches
-  std::uint64_t errors = 0;   ///< records that failed permanently
-  std::uint64_t retries = 0;  ///< records scheduled for retry
-};
 
 /// Updated per batch and per request, never per record. Threading: guarded by the sender's lock.
 struct SendMetrics {

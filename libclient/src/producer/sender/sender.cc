@@ -1,8 +1,9 @@
-// The part of Sender that drains the queues into Produce requests.
-
 #include "producer/sender/sender.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+#include <tuple>
 
 #include "base/check.h"
 #include "base/simulation.h"
@@ -10,9 +11,12 @@
 #include "client/errors/reaction.h"
 #include "producer/sender/produce_request.h"
 #include "protocol/field_versions.h"
+#include "record/batch_header.h"
 
 namespace klamm::producer {
 namespace {
+
+using protocol::ProduceResponse;
 
 /// While a request is in flight, a batch that can still grow waits this long after it, or until linger.ms has passed.
 /// Otherwise a fast application would fill the broker's slots with small batches, and then wait a whole round trip.
@@ -25,11 +29,57 @@ constexpr std::int16_t kFirstVersionOfV2 = 12;
 
 /// Returns true if a request that this queue starts takes the lingering batches along. A batch that has lingered to its
 /// end does so even in a burst. That happens only once in linger.ms, because no other batch is then left to linger.
-bool takesAlong(const Sender::Node& node, const BatchQueue& first, TimePoint now) {
+bool takesAlong(const BrokerState& node, const BatchQueue& first, TimePoint now) {
   const TimePoint readyAt = first.readyTime();
   const bool isFull = readyAt == TimePoint();
   return now >= node.burstEnds || (!isFull && readyAt <= now);
 }
+
+/// Treats a malformed response like a lost one. In both cases we do not know what the broker wrote.
+Error transportError(const Error& error) {
+  switch (error.code()) {
+    case ErrorCode::MalformedResponse:
+      return {ErrorCode::NetworkException, error.message()};
+    default:
+      return error;
+  }
+}
+
+/// Returns null unless the snapshot has the topic's partitions.
+std::shared_ptr<const client::TopicMetadata> withPartitions(const client::ClusterSnapshot& snapshot,
+                                                            std::string_view topic) {
+  const auto at = snapshot.topics.find(topic);
+  if (at == snapshot.topics.end() || at->second->error != ErrorCode::None || at->second->partitions.empty())
+    return nullptr;
+  return at->second;
+}
+
+/// Finds a request's batches by partition. A request may have thousands, and the response may list them in any order.
+class BatchIndex {
+ public:
+  BatchIndex(DrainedRequest& request, bool byId) {
+    entries_.reserve(request.batches.size());
+    for (auto& batch : request.batches) {
+      const BatchQueue& queue = batch->queue;
+      entries_.emplace_back(
+          Key{queue.partition, byId ? batch->topicId : Uuid(), byId ? "" : std::string_view(queue.topic.name)}, &batch);
+    }
+    std::sort(entries_.begin(), entries_.end());
+  }
+
+  /// Returns null if the request has no such batch, or no longer has it.
+  [[nodiscard]] std::unique_ptr<Batch>* find(const ProduceResponse::TopicProduceResponse& topic,
+                                             std::int32_t partition) const {
+    const Key key{partition, topic.name.empty() ? topic.topicId : Uuid(), topic.name};
+    const auto at =
+        std::partition_point(entries_.begin(), entries_.end(), [&key](const auto& entry) { return entry.first < key; });
+    return at != entries_.end() && at->first == key && *at->second != nullptr ? at->second : nullptr;
+  }
+
+ private:
+  using Key = std::tuple<std::int32_t, Uuid, std::string_view>;
+  std::vector<std::pair<Key, std::unique_ptr<Batch>*>> entries_;
+};
 
 }  // namespace
 
@@ -39,32 +89,35 @@ Sender::Sender(RecordAccumulator& accumulator, const client::NetworkClient& netw
       settings_(accumulator.settings()),
       network_(network),
       clock_(clock),
-      random_(random),
       log_(std::move(log)),
       transactions_(transactions),
-      idempotence_(transactions != nullptr) {}
+      idempotence_(transactions != nullptr),
+      completer_(accumulator, idempotence_, transactions, stalls_, clock, random),
+      splitter_(accumulator, idempotence_, completer_, stalls_, clock, log_) {}
 
-TimePoint Sender::drain(TimePoint now, Actions& actions) {
+// ---- requests -------------------------------------------------------------------------------------------------------
+
+TimePoint Sender::drain(TimePoint now, SenderActions& actions) {
   TimePoint next = TimePoint::max();
-  for (Node* node : activeNodes_) {
+  for (BrokerState* node : activeNodes_) {
     node->ready.clear();
     node->lingering.clear();
     node->turn = 0;
   }
   activeNodes_.clear();
-  if (settings_.idempotent && !fatal_) idempotence_.applyEpochBumps();
+  if (settings_.idempotent && !isStopped()) idempotence_.applyEpochBumps();
   refreshActive();
-  if (!fatal_ && !isPaused_) {
+  if (!isStopped() && !completer_.isPaused()) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
     const bool noLinger = accumulator_.skipsLinger();
     for (BatchQueue* queue : active_) next = std::min(next, examine(*queue, now, noLinger, actions));
-    for (Node* node : activeNodes_) {
+    for (BrokerState* node : activeNodes_) {
       if (!node->ready.empty()) next = std::min(next, fillRequests(*node, now, actions));
       next = std::min(next, nextReadyAt(*node, now));
     }
   }
   if (!active_.empty() || !inFlight_.empty()) next = std::min(next, nextSweep_);
-  if (fatal_ ? !active_.empty() : dropsAny()) next = now;  // tick() fails the newly queued batches
+  if (isStopped() ? !active_.empty() : dropsAny()) next = now;  // tick() fails the newly queued batches
   // This comes last, because waiting for the queues' locks any earlier would hide races with send().
   if (Simulation::current() != nullptr) checkIdleQueues();
   return next;
@@ -81,7 +134,7 @@ void Sender::refreshActive() {
 }
 
 void Sender::checkIdleQueues() {
-  if (fatal_) return;  // takeRemaining() leaves no marks
+  if (isStopped()) return;  // takeRemaining() leaves no marks
   for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     for (const auto& queue : topic->queues) {
       const SpinGuard guard(queue->lock);
@@ -112,7 +165,7 @@ bool Sender::leavesActiveList(BatchQueue& queue) {
   return true;
 }
 
-TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Actions& actions) {
+TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, SenderActions& actions) {
   if (stateOf(queue).leader < 0) {
     stalls_.fail(subjectOf(queue), ErrorCode::LeaderNotAvailable, now);
     actions.topicsInUse.insert(&queue.topic);
@@ -120,12 +173,12 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Actio
     return TimePoint::max();  // a metadata update will drive again
   }
   stateOf(queue).followLeader(now);
-  if (stateOf(queue).wait) return continueWait(queue, now, actions);
+  if (stateOf(queue).wait) return splitter_.continueWait(queue, now, actions);
   if (isMuted(queue)) return TimePoint::max();  // the response will drive again
   if (transactions_ != nullptr && !isInTransaction(queue))
     return TimePoint::max();  // the coordinator's response will drive again
-  std::unique_ptr<Node>& node = nodes_[stateOf(queue).leader];
-  if (node == nullptr) node = std::make_unique<Node>(stateOf(queue).leader, settings_.maxInFlight, now);
+  std::unique_ptr<BrokerState>& node = nodes_[stateOf(queue).leader];
+  if (node == nullptr) node = std::make_unique<BrokerState>(stateOf(queue).leader, settings_.maxInFlight, now);
   if (queue.hints.broker.load() != &node->backpressure) queue.hints.broker.store(&node->backpressure);
   if (node->ready.empty() && node->lingering.empty()) activeNodes_.push_back(node.get());
   const bool isReady = queue.readyTime() <= now || noLinger || (queue.isAwaited.load() && node->servesWaiters());
@@ -133,7 +186,7 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Actio
   return TimePoint::max();
 }
 
-TimePoint Sender::nextReadyAt(const Node& node, TimePoint now) const {
+TimePoint Sender::nextReadyAt(const BrokerState& node, TimePoint now) const {
   TimePoint next = TimePoint::max();
   if (node.inFlight >= settings_.maxInFlight) return next;  // the next response will drive again
   for (const BatchQueue* queue : node.lingering) next = std::min(next, queue->readyTime());
@@ -148,14 +201,15 @@ bool Sender::isMuted(const BatchQueue& queue) const {
   return state.inFlight > 0 && (settings_.maxInFlight == 1 || state.isLastAlone);
 }
 
-TimePoint Sender::connect(Node& node, const client::ConnectionStatus& status, TimePoint now, Actions& actions) {
+TimePoint Sender::connect(BrokerState& node, const client::ConnectionStatus& status, TimePoint now,
+                          SenderActions& actions) {
   if (const TimePoint due = std::max(status.retryAt, node.connectAt); due > now) return due;
   actions.connects.push_back(node.id);
   return node.connectAt = TimePoint::max();
 }
 
-void Sender::onConnectEnded(client::NodeId id, const Error& error, Actions& actions) {
-  Node& node = *nodes_.at(id);
+void Sender::onConnectEnded(client::NodeId id, const Error& error, SenderActions& actions) {
+  BrokerState& node = *nodes_.at(id);
   const TimePoint now = clock_.now();
   const client::ConnectionStatus status = network_.status(id, client::Channel::General);
   // An unknown broker fails at once, and has no reconnect backoff.
@@ -178,7 +232,7 @@ std::set<client::NodeId> Sender::recentBrokers() const {
   return brokers;
 }
 
-TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
+TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& actions) {
   TimePoint next = TimePoint::max();
   const client::ConnectionStatus status = network_.status(node.id, client::Channel::General);
   if (!status.ready) next = connect(node, status, now, actions);
@@ -205,19 +259,19 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
   return next;
 }
 
-void Sender::markSlow(Node& node, bool sent, TimePoint now) {
+void Sender::markSlow(BrokerState& node, bool sent, TimePoint now) {
   if (settings_.availabilityTimeout == Duration::zero() || !settings_.adaptivePartitioning) return;
   const bool slow = !sent && now - node.lastDrained > settings_.availabilityTimeout;
   for (BatchQueue* queue : node.ready) queue->hints.slow.store(slow, std::memory_order_relaxed);
 }
 
-std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, TimePoint& next) {
+std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint now, TimePoint& next) {
   const std::size_t count = node.ready.size();
   // A queue that may not start a request joins another queue's request. Otherwise its batch keeps growing.
   for (std::size_t held = 0; !mayStartRequest(node, *node.ready[node.turn % count], now, next); ++node.turn) {
     if (++held == count) return nullptr;
   }
-  auto request = std::make_shared<Request>();
+  auto request = std::make_shared<DrainedRequest>();
   request->node = &node;
   std::span<BatchQueue* const> along;
   if (takesAlong(node, *node.ready[node.turn % count], now)) along = node.lingering;
@@ -236,8 +290,8 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
 }
 
 /// Adds the first batch of each ready queue, and then of each queue in `along`, while they fit.
-void Sender::fill(Request& request, std::span<BatchQueue* const> along, TimePoint now) {
-  Node& node = *request.node;
+void Sender::fill(DrainedRequest& request, std::span<BatchQueue* const> along, TimePoint now) {
+  BrokerState& node = *request.node;
   const std::size_t count = node.ready.size();
   request.batches.reserve(count + along.size());
   if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
@@ -266,7 +320,7 @@ bool Sender::Capacity::take(const Batch& batch) noexcept {
   return true;
 }
 
-bool Sender::mayStartRequest(const Node& node, BatchQueue& queue, TimePoint now, TimePoint& next) const {
+bool Sender::mayStartRequest(const BrokerState& node, BatchQueue& queue, TimePoint now, TimePoint& next) const {
   const bool isWindowFull = node.smallInFlight >= node.window.size();
   const bool pauses = settings_.growsBatches() && node.inFlight > 0 && now < node.lastDrained + kGrowthPause;
   if ((!isWindowFull && !pauses) || accumulator_.skipsLinger()) return true;
@@ -291,7 +345,7 @@ bool Sender::mayDrainFirst(BatchQueue& queue, TimePoint now, Linger linger) cons
   return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
 }
 
-bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& capacity, TimePoint now, Linger linger) {
+bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& capacity, TimePoint now, Linger linger) {
   if (isMuted(queue)) return true;
   for (bool maySplit = settings_.growsBatches();; maySplit = false) {
     Batch* first = nullptr;
@@ -299,8 +353,8 @@ bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& capacity,
       const SpinGuard guard(queue.lock);
       if (!mayDrainFirst(queue, now, linger)) return true;
       first = queue.batches.front().get();
-      if (first->encoded.empty()) setSizes(*first);
-      if (!maySplit || !needsSplit(*first, *request.node)) {
+      if (first->encoded.empty()) splitter_.setSizes(*first);
+      if (!maySplit || !splitter_.needsSplit(*first, *request.node)) {
         if (!capacity.take(*first)) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
@@ -314,7 +368,7 @@ bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& capacity,
       }
       if (first->is(BatchState::Open)) first->moveTo(BatchState::Queued);
     }
-    splitFirst(queue, *first, *request.node);
+    splitter_.splitFirst(queue, *first, *request.node);
   }
   onDrained(*request.batches.back(), now);
   return true;
@@ -325,7 +379,7 @@ void Sender::onDrained(Batch& batch, TimePoint now) {
   KLAMM_CHECK(!state.wait && !isMuted(batch.queue));
   ++state.inFlight;
   state.wasDrained = true;
-  state.isLastAlone = goesAlone(batch, now);
+  state.isLastAlone = splitter_.goesAlone(batch, now);
   if (settings_.idempotent) idempotence_.onDrain(state.sequences, batch);
   batch.drainedAt = now;
   batch.attemptedLeader = state.leader;
@@ -333,12 +387,14 @@ void Sender::onDrained(Batch& batch, TimePoint now) {
   batch.topicId = batch.queue.topic.id;
 }
 
-void Sender::onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures) {
+void Sender::onEncodingFailed(DrainedRequest& request, std::vector<std::pair<std::size_t, Error>> failures) {
   makeRoom(broken_, failures.size());
   for (auto& [index, error] : failures) broken_.emplace_back(std::move(request.batches[index]), std::move(error));
   std::erase(request.batches, nullptr);
   if (request.batches.empty()) endRequest(request);
 }
+
+// ---- the producer id ------------------------------------------------------------------------------------------------
 
 bool Sender::wantsProducerId(TimePoint now, TimePoint& next) {
   if (transactions_ != nullptr) return false;  // its coordinator assigns the id
@@ -351,7 +407,7 @@ bool Sender::wantsProducerId(TimePoint now, TimePoint& next) {
   return true;
 }
 
-void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions) {
+void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result, SenderActions& actions) {
   if (!std::exchange(awaitsProducerId_, false)) return;
   idFailure_ = result ? Error(result->errorCode) : result.error();
   if (!idFailure_ && result->producerId < 0)
@@ -368,7 +424,7 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
   if (client::isRetriableFailure(protocol::ApiKey::InitProducerId, code) || code == ErrorCode::MalformedResponse ||
       client::isAuthenticationFailure(idFailure_)) {
     ids_.fail(subject, idFailure_, clock_.now());
-    idRetryAt_ = clock_.now() + backoff(++idAttempts_);
+    idRetryAt_ = clock_.now() + completer_.backoff(++idAttempts_);
     return;
   }
   const Error error = client::errorAbout(idFailure_, "cannot get a producer id");
@@ -381,7 +437,357 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
   idRetryAt_ = clock_.now() + settings_.retryBackoff;
   accumulator_.takeInbox(active_);
   failQueued(error, actions);
-  releaseHeld(actions);
+  completer_.releaseHeld(actions);
+}
+
+// ---- responses ------------------------------------------------------------------------------------------------------
+
+void Sender::onResponse(DrainedRequest& request, const Result<ProduceResponse>& result, SenderActions& actions) {
+  if (request.unsent) return;
+  measure(request, result);
+  splitter_.learnLimit(request, result ? ErrorCode::None : result.error().code());
+  if (result) {
+    request.node->backpressure.onResponse(request.bytes());
+    if (request.smallInFlight > 0)
+      request.node->window.onResponse(clock_.now() - request.sentAt, request.smallInFlight);
+    if (transactions_ != nullptr) transactions_->onProduced(request.sentAt);
+    readResponse(request, *result, actions);
+  } else {
+    const Error error = transportError(result.error());
+    const bool mayHaveMoved = error.code() != ErrorCode::Closed;  // a timeout may also mean a new leader
+    if (mayHaveMoved) actions.metadataUpdate = "a Produce request got no response";
+    for (auto& batch : request.batches) {
+      // An attempt that was never written is free. But retries=0 promises order, and a later batch may have passed it.
+      if ((!request.isWritten && settings_.retries > 0) || client::isAuthenticationFailure(error))
+        ++batch->unsentAttempts;
+      endAttempt(std::move(batch), {}, error, actions);
+    }
+  }
+  endRequest(request);
+  completer_.releaseHeld(actions);
+}
+
+void Sender::measure(const DrainedRequest& request, const Result<ProduceResponse>& result) {
+  const TimePoint now = clock_.now();
+  const auto recordBytes = [](std::size_t size) { return static_cast<double>(size - record::BatchHeader::kSize); };
+  std::int32_t records = 0;
+  for (const auto& batch : request.batches) {
+    records += batch->count;
+    SendCounts& counts = batch->queue.topic.counts;
+    counts.sent += static_cast<std::uint64_t>(batch->count);
+    counts.bytes += batch->size;
+    metrics_.batchBytes.add(static_cast<double>(batch->size), now);
+    metrics_.compressionRate.add(recordBytes(batch->size) / recordBytes(batch->plainSize), now);
+    metrics_.queueTime.add(std::max(batch->drainedAt - batch->createdAt, Duration::zero()), now);
+  }
+  ++metrics_.requests;
+  metrics_.requestRecords.add(records, now);
+  metrics_.latency.add(now - request.sentAt, now);
+  if (result) metrics_.throttleTime.add(result->throttleTimeMs, now);
+}
+
+SendReport Sender::metrics() const {
+  SendReport report{metrics_};
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    report.topics.emplace_back(topic->name, topic->counts);
+    report.total.sent += topic->counts.sent;
+    report.total.errors += topic->counts.errors;
+    report.total.retries += topic->counts.retries;
+  }
+  return report;
+}
+
+void Sender::endRequest(const DrainedRequest& request) {
+  KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
+  --request.node->inFlight;
+  request.node->waiters -= request.waiters;
+  if (request.waiters > 0)
+    request.node->isSlowAndShared =
+        request.waiters >= BrokerState::kManyWaiters && clock_.now() - request.sentAt > settings_.linger;
+  if (request.smallInFlight > 0) --request.node->smallInFlight;
+  request.node->backpressure.setFull(false);
+  std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });
+}
+
+void Sender::retryUnsent(SenderActions& actions) {
+  for (std::size_t at = 0; at < inFlight_.size();) {
+    const std::shared_ptr<DrainedRequest> request = inFlight_[at];
+    if (!request->unsent) {
+      ++at;
+      continue;
+    }
+    const Error error(ErrorCode::NetworkException, "out of memory while sending a request");
+    for (auto& batch : request->batches) endAttempt(std::move(batch), {}, error, actions);
+    endRequest(*request);
+  }
+}
+
+void Sender::readResponse(DrainedRequest& request, const ProduceResponse& response, SenderActions& actions) {
+  if (settings_.acks == Acks::None) {
+    for (auto& batch : request.batches) endAttempt(std::move(batch), {.baseOffset = -1}, {}, actions);
+    return;
+  }
+  const BatchIndex index(request, !response.responses.empty() && response.responses.front().name.empty());
+  for (const auto& topic : response.responses) {
+    for (const auto& partitionResponse : topic.partitionResponses) {
+      std::unique_ptr<Batch>* batch = index.find(topic, partitionResponse.index);
+      if (batch == nullptr) {
+        log_.warn("broker {} returned a partition that was not in the request: '{}'-{}", request.node->id, topic.name,
+                  partitionResponse.index);
+        continue;
+      }
+      const Error error = partitionResponse.errorCode == ErrorCode::None
+                              ? Error()
+                              : Error(partitionResponse.errorCode, partitionResponse.errorMessage.value_or(""));
+      endAttempt(std::move(*batch), partitionResponse, error, actions);
+    }
+  }
+  for (auto& batch : request.batches) {
+    if (batch == nullptr) continue;
+    if (batch->is(BatchState::Recalled)) {  // the batch was omitted from the request
+      BatchQueue& queue = batch->queue;
+      completer_.requeue(std::move(batch));
+      --stateOf(queue).inFlight;
+      continue;
+    }
+    endAttempt(std::move(batch), {}, Error(ErrorCode::NetworkException, "the partition is missing from the response"),
+               actions);
+  }
+}
+
+void Sender::endAttempt(std::unique_ptr<Batch>&& batch,
+                        const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                        SenderActions& actions) {
+  BatchQueue& queue = batch->queue;
+  KLAMM_CHECK(stateOf(queue).inFlight > 0);
+  if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
+  if (!batch->is(BatchState::Done))
+    completeOrRetry(batch, partitionResponse, error,
+                    actions);  // otherwise it expired in flight and was already reported
+  batch.reset();
+  --stateOf(queue).inFlight;
+}
+
+void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
+                             const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                             SenderActions& actions) {
+  BatchQueue& queue = batch->queue;
+  const ErrorCode code = error.code();
+  const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
+  if (reaction == client::Reaction::Accept) {
+    if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
+    completer_.noteAccepted(*batch, error ? -1 : partitionResponse.baseOffset);
+    completer_.succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
+    return;
+  }
+  if (reaction == client::Reaction::RefreshMetadata)
+    actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
+  if (splitter_.splitRejected(batch, code, actions)) return;
+  if (code == ErrorCode::OutOfOrderSequenceNumber && splitter_.resolveWhole(batch, error, actions)) return;
+  const bool inTime = clock_.now() - batch->createdAt < settings_.deliveryTimeout;
+  const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
+                                                                      partitionResponse.logStartOffset)
+                                              : client::isRetriableFailure(reaction);
+  const bool hasRetries = batch->attempts - batch->markerWaits - batch->unsentAttempts < settings_.retries;
+  if (retriable && inTime && hasRetries && !isStopped()) {
+    completer_.retry(std::move(batch), error, actions);
+    return;
+  }
+  std::vector<std::pair<std::int32_t, std::string>> recordErrors;
+  for (const auto& record : partitionResponse.recordErrors)
+    recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
+  if (!retriable && client::storedAfter(code) == client::BatchInLog::NotThisTime)
+    idempotence_.passOnSequence(stateOf(queue).sequences, *batch);
+  // In a transaction that has failed, this code only means that an earlier batch has left a gap.
+  const Error dropped =
+      transactions_ != nullptr && code == ErrorCode::OutOfOrderSequenceNumber ? transactions_->dropError() : Error();
+  completer_.failBatch(*batch, dropped ? dropped : completer_.describe(*batch, error), retriable, actions);
+  actions.completions.back().recordErrors = std::move(recordErrors);
+}
+
+// ---- timeouts and failures ------------------------------------------------------------------------------------------
+
+void Sender::tick(SenderActions& actions) {
+  const TimePoint now = clock_.now();
+  if (isStopped()) failAll(*completer_.fatalError(), actions);
+  for (const auto& [batch, error] : broken_) {
+    if (!batch->is(BatchState::Done)) completer_.failBatch(*batch, completer_.describe(*batch, error), false, actions);
+    --stateOf(batch->queue).inFlight;
+  }
+  broken_.clear();
+  retryUnsent(actions);
+  if (now >= nextSweep_) expire(now, actions);
+  if (transactions_ != nullptr) dropAborted(actions);
+  completer_.releaseHeld(actions);
+}
+
+void Sender::expire(TimePoint now, SenderActions& actions) {
+  nextSweep_ = now + settings_.deliveryTimeout;
+  accumulator_.takeInbox(active_);
+  for (const auto& request : inFlight_) {
+    for (auto& batch : request->batches) {
+      if (batch->is(BatchState::Done)) continue;
+      const TimePoint expiresAt = batch->createdAt + settings_.deliveryTimeout;
+      if (expiresAt > now) {
+        nextSweep_ = std::min(nextSweep_, expiresAt);
+        continue;
+      }
+      completer_.failBatch(*batch, expiredError(*batch), true, actions);
+    }
+  }
+  for (BatchQueue* queue : active_) expireQueue(*queue, now, actions);
+}
+
+Error Sender::expiredError(const Batch& batch) const {
+  std::string context =
+      fmt::format("{} record(s) for {}-{} expired: delivery.timeout.ms ({}) has passed since the batch was opened",
+                  batch.recordCount(), batch.queue.topic.name, batch.queue.partition,
+                  std::chrono::duration_cast<Millis>(settings_.deliveryTimeout).count());
+  Error cause = batch.lastFailure ? batch.lastFailure : idFailure_;
+  if (const auto node = nodes_.find(stateOf(batch.queue).leader);
+      node != nodes_.end() && node->second && node->second->connectFailure)
+    cause = node->second->connectFailure;
+  if (!cause && transactions_ != nullptr) cause = transactions_->lastFailure();
+  if (stateOf(batch.queue).leader < 0) context.append("; the partition has no leader");
+  if (cause) context.append("; last failure: ").append(cause.message());
+  return {ErrorCode::RequestTimedOut, std::move(context)};
+}
+
+void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions) {
+  std::vector<std::unique_ptr<Batch>> expired;  // freed after the lock is released
+  const SpinGuard guard(queue.lock);
+  while (!queue.batches.empty()) {
+    const TimePoint expiresAt = queue.batches.front()->createdAt + settings_.deliveryTimeout;
+    if (expiresAt > now) {
+      nextSweep_ = std::min(nextSweep_, expiresAt);
+      break;
+    }
+    expired.push_back(completer_.failFirst(queue, expiredError(*queue.batches.front()), actions));
+  }
+}
+
+void Sender::dropAborted(SenderActions& actions) {
+  refreshActive();
+  if (!permit_.dropWith) return;
+  for (BatchQueue* queue : active_) {
+    const SpinGuard guard(queue->lock);
+    while (dropsFirst(*queue)) completer_.failFirst(*queue, permit_.dropWith, actions);
+  }
+}
+
+bool Sender::dropsFirst(const BatchQueue& queue) const {
+  if (!permit_.dropWith || queue.batches.empty()) return false;
+  return !permit_.identity.valid() || !queue.batches.front()->hasSequence();
+}
+
+bool Sender::dropsAny() const {
+  return permit_.dropWith && std::ranges::any_of(active_, [this](BatchQueue* queue) {
+           const SpinGuard guard(queue->lock);
+           return dropsFirst(*queue);
+         });
+}
+
+void Sender::failQueued(const Error& error, SenderActions& actions) {
+  for (BatchQueue* queue : active_) {
+    const SpinGuard guard(queue->lock);
+    while (!queue->batches.empty()) completer_.failFirst(*queue, error, actions);
+  }
+}
+
+void Sender::failAll(const Error& error, SenderActions& actions) {
+  std::vector<Batch*> inFlight;
+  for (const auto& request : inFlight_) {
+    for (auto& batch : request->batches) {
+      if (batch != nullptr && !batch->is(BatchState::Done)) inFlight.push_back(batch.get());
+    }
+  }
+  std::sort(inFlight.begin(), inFlight.end(), [](const Batch* a, const Batch* b) { return a->order < b->order; });
+  for (Batch* batch : inFlight) completer_.failBatch(*batch, completer_.describe(*batch, error), true, actions);
+  // Visit inactive queues too: an append that raced with close() may be adding a batch to one.
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    for (const auto& queue : topic->queues) {
+      const SpinGuard guard(queue->lock);
+      while (!queue->batches.empty())
+        completer_.failFirst(*queue, completer_.describe(*queue->batches.front(), error), actions);
+    }
+  }
+}
+
+void Sender::abort(const Error& error, SenderActions& actions) {
+  stop(error);
+  failAll(error, actions);
+  completer_.releaseHeld(actions);
+}
+
+std::optional<Completion> Sender::takeRemaining(const Error& error) {
+  completer_.setFatalError(error);
+  if (std::optional<Completion> held = completer_.takeHeld()) return held;
+  for (const auto& request : inFlight_) {
+    for (const auto& batch : request->batches) {
+      if (batch != nullptr && !batch->is(BatchState::Done)) return completer_.finishWith(*batch, error);
+    }
+  }
+  for (const auto& [batch, cause] : broken_) {
+    if (!batch->is(BatchState::Done)) return completer_.finishWith(*batch, error);
+  }
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    for (const auto& queue : topic->queues) {
+      const SpinGuard guard(queue->lock);
+      if (queue->batches.empty()) continue;
+      Completion first = completer_.finishWith(*queue->batches.front(), error);
+      queue->batches.pop_front();
+      return first;
+    }
+  }
+  return std::nullopt;
+}
+
+// ---- metadata -------------------------------------------------------------------------------------------------------
+
+/// Returns the brokers whose partitions are preferred (partitioner.rack.aware).
+std::set<client::NodeId> Sender::nearNodes(const client::ClusterSnapshot& snapshot) const {
+  std::set<client::NodeId> near;
+  if (settings_.rack.empty()) return near;
+  for (const auto& [id, node] : snapshot.nodes) {
+    if (node.rack == settings_.rack) near.insert(id);
+  }
+  return near;
+}
+
+void Sender::onMetadata(const client::ClusterSnapshot& snapshot, SenderActions& actions) {
+  if (Simulation::current() != nullptr) checkIdleQueues();
+  for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    const client::TopicMetadata* known = snapshot.topic(topic->name);
+    if (known == nullptr && topic->hasBatches())
+      actions.topicsInUse.insert(topic);  // it only looked idle, because it has needed no new batch
+    else if (snapshot.version >= topic->metadataVersion && withPartitions(snapshot, topic->name) == nullptr)
+      topic->withdraw(snapshot.version, /*forgetsLeaders=*/known != nullptr && isRetriable(known->error));
+    if (!applyTopic(*topic, snapshot)) continue;
+    for (const auto& queue : topic->queues) {  // so that a missed mark cannot stall a queue permanently
+      const SpinGuard guard(queue->lock);
+      for (auto at = queue->batches.begin(); at != queue->batches.end() && (*at)->inRetry(); ++at) {
+        if (hasNewerLeader(**at)) (*at)->retryAt = clock_.now();
+      }
+      accumulator_.markChanged(*queue);
+    }
+  }
+}
+
+bool Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {
+  auto known = withPartitions(snapshot, topic.name);
+  if (known == nullptr || snapshot.version < topic.metadataVersion) return false;
+  topic.metadataVersion = snapshot.version;
+  if (known == topic.applied) return false;
+  if (settings_.idempotent && known->id != topic.id) {
+    for (PartitionSendState& state : topic.sendStates) {
+      idempotence_.onNewTopic(state.sequences);
+      state.acknowledgedEnd = {};
+    }
+  }
+  topic.apply(*known, snapshot.version, nearNodes(snapshot));
+  topic.applied = std::move(known);
+  topic.currentTable = topic.table.load();
+  return true;
 }
 
 }  // namespace klamm::producer

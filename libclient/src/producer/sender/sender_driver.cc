@@ -48,6 +48,21 @@ void SenderDriver::drive() {
   }
 }
 
+void SenderDriver::driveOrDefer() noexcept {
+  try {
+    drive();
+  } catch (const std::bad_alloc&) {
+    deferDrive();
+  }
+}
+
+void SenderDriver::deferDrive() noexcept {
+  try {
+    wakeAt_(clock_.now());
+  } catch (const std::bad_alloc&) {  // the next send() or response will drive
+  }
+}
+
 void SenderDriver::driveOnce() {
   const TimePoint now = clock_.now();
   TimePoint next;
@@ -72,7 +87,7 @@ void SenderDriver::driveOnce() {
 
 template <class Event>
 void SenderDriver::handle(Event&& event) {
-  Sender::Actions actions;
+  SenderActions actions;
   try {
     event(actions);
     updateMetadata(actions);
@@ -89,7 +104,7 @@ void SenderDriver::handle(Event&& event) {
   if (onCompleted_ && !actions.completions.empty()) onCompleted_();
 }
 
-void SenderDriver::updateMetadata(Sender::Actions& actions) {
+void SenderDriver::updateMetadata(SenderActions& actions) {
   for (const Topic* topic : actions.topicsInUse) metadata_.touch(topic->name);
   actions.topicsInUse.clear();
   if (!actions.metadataUpdate.empty()) metadata_.requestUpdate(actions.metadataUpdate);
@@ -97,7 +112,7 @@ void SenderDriver::updateMetadata(Sender::Actions& actions) {
 }
 
 /// Compressing and encoding need large buffers, so a lack of memory fails only this request.
-void SenderDriver::submit(const std::shared_ptr<Sender::Request>& request) {
+void SenderDriver::submit(const std::shared_ptr<DrainedRequest>& request) {
   try {
     encodeAndSend(request);
   } catch (const std::bad_alloc&) {
@@ -109,7 +124,7 @@ void SenderDriver::submit(const std::shared_ptr<Sender::Request>& request) {
   }
 }
 
-void SenderDriver::encodeAndSend(const std::shared_ptr<Sender::Request>& request) {
+void SenderDriver::encodeAndSend(const std::shared_ptr<DrainedRequest>& request) {
   // Encode without the lock, since compression is slow. The sender may expire the batches meanwhile, so they must stay
   // in place.
   std::vector<std::pair<std::size_t, Error>> failures;
@@ -129,7 +144,7 @@ void SenderDriver::encodeAndSend(const std::shared_ptr<Sender::Request>& request
                                     .minVersion = request->minVersion,
                                     .maxVersion = request->maxVersion,
                                     .expectsResponse = settings_.acks != Acks::None};
-  Sender::Request* const built = request.get();
+  DrainedRequest* const built = request.get();
   network_.sendBuilt<protocol::ProduceRequest>(
       built->node->id, client::Channel::General,
       [this, built](std::int16_t) -> Result<protocol::ProduceRequest> {
@@ -139,8 +154,8 @@ void SenderDriver::encodeAndSend(const std::shared_ptr<Sender::Request>& request
       options, [this, request](Result<ProduceResponse> result) { onResponse(*request, result); });
 }
 
-void SenderDriver::onResponse(Sender::Request& request, const Result<ProduceResponse>& result) {
-  handle([&](Sender::Actions& actions) {
+void SenderDriver::onResponse(DrainedRequest& request, const Result<ProduceResponse>& result) {
+  handle([&](SenderActions& actions) {
     {
       const MutexLock lock(mutex_);
       sender_.onResponse(request, result, actions);
@@ -152,7 +167,7 @@ void SenderDriver::onResponse(Sender::Request& request, const Result<ProduceResp
 void SenderDriver::connect(client::NodeId broker) {
   network_.awaitConnection(broker, client::Channel::General, settings_.requestTimeout,
                            [this, broker](const Error& error) {
-                             handle([&](Sender::Actions& actions) {
+                             handle([&](SenderActions& actions) {
                                const MutexLock lock(mutex_);
                                sender_.onConnectEnded(broker, error, actions);
                              });
@@ -165,7 +180,7 @@ void SenderDriver::requestProducerId() {
   request.transactionTimeoutMs = INT32_MAX;
   network_.send(client::kAnyNode, client::Channel::General, std::move(request), {.timeout = settings_.requestTimeout},
                 [this](Result<protocol::InitProducerIdResponse> result) {
-                  handle([&](Sender::Actions& actions) {
+                  handle([&](SenderActions& actions) {
                     const MutexLock lock(mutex_);
                     sender_.onProducerId(result, actions);
                   });
@@ -197,11 +212,11 @@ void SenderDriver::sendLastRequest(client::NodeId broker, TimePoint deadline) {
                 });
 }
 
-void SenderDriver::lookUp(const Sender::Lookup& lookup) {
+void SenderDriver::lookUp(const LeaderLookup& lookup) {
   const auto send = [&]<class Request>(const Request& request) {
     network_.send(lookup.leader, client::Channel::General, Request(request), {.timeout = settings_.requestTimeout},
                   [this, queue = lookup.queue](Result<typename Request::Response> result) {
-                    handle([&](Sender::Actions& actions) {
+                    handle([&](SenderActions& actions) {
                       const MutexLock lock(mutex_);
                       sender_.onLookup(*queue, result, actions);
                     });
@@ -254,14 +269,14 @@ void SenderDriver::failRemaining(const Error& error) {
 }
 
 void SenderDriver::tick() {
-  handle([this](Sender::Actions& actions) {
+  handle([this](SenderActions& actions) {
     const MutexLock lock(mutex_);
     sender_.tick(actions);
   });
 }
 
 void SenderDriver::abort(const Error& error) {
-  handle([&](Sender::Actions& actions) {
+  handle([&](SenderActions& actions) {
     const MutexLock lock(mutex_);
     sender_.abort(error, actions);
   });
@@ -273,7 +288,7 @@ void SenderDriver::stop(const Error& error) {
 }
 
 void SenderDriver::onMetadata(const client::ClusterSnapshot& snapshot) {
-  handle([&](Sender::Actions& actions) {
+  handle([&](SenderActions& actions) {
     const MutexLock lock(mutex_);
     sender_.onMetadata(snapshot, actions);
   });

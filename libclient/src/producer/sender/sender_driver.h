@@ -1,5 +1,5 @@
 #pragma once
-// Feeds events to the Sender and carries out its actions.
+// Feeds events to the Sender and performs its actions.
 
 #include <atomic>
 #include <functional>
@@ -35,6 +35,10 @@ class SenderDriver {
 
   /// Sends the batches that are ready. After a std::bad_alloc, tick() finishes the work.
   void drive();
+  /// Like drive(), but leaves the work to the I/O thread if memory runs out.
+  void driveOrDefer() noexcept;
+  /// Makes the I/O thread drive.
+  void deferDrive() noexcept;
   /// Runs the callbacks of all remaining records, after the client has failed. Allocates nothing.
   void failRemaining(const Error& error);
   /// Logs the failure of a record that has no callback, if it is the first.
@@ -57,18 +61,18 @@ class SenderDriver {
   [[nodiscard]] SendReport metrics() const;
 
  private:
-  /// Calls `event(Actions&)`, carries out the actions and drives. I/O thread only.
+  /// Calls `event(SenderActions&)`, performs the actions and drives. I/O thread only.
   template <class Event>
   void handle(Event&& event);
   void driveOnce();
-  void updateMetadata(Sender::Actions& actions);
-  void submit(const std::shared_ptr<Sender::Request>& request);
-  void encodeAndSend(const std::shared_ptr<Sender::Request>& request);
-  void onResponse(Sender::Request& request, const Result<protocol::ProduceResponse>& result);
+  void updateMetadata(SenderActions& actions);
+  void submit(const std::shared_ptr<DrainedRequest>& request);
+  void encodeAndSend(const std::shared_ptr<DrainedRequest>& request);
+  void onResponse(DrainedRequest& request, const Result<protocol::ProduceResponse>& result);
   void connect(client::NodeId broker);
   void requestProducerId();
   void sendLastRequest(client::NodeId broker, TimePoint deadline);
-  void lookUp(const Sender::Lookup& lookup);
+  void lookUp(const LeaderLookup& lookup);
   void applyLeaderHints(const protocol::ProduceResponse& response);
   void runCallbacks(Completion& completion) KLAMM_EXCLUDES(mutex_);
 
@@ -90,8 +94,7 @@ class SenderDriver {
 
   mutable Mutex mutex_;
   Sender sender_ KLAMM_GUARDED_BY(mutex_);
-  Sender::Actions
-      drained_;  ///< owned by the driving thread; after an exception, the next drive() finishes these actions
+  SenderActions drained_;  ///< owned by the driving thread; after an exception, the next drive() finishes these actions
 };
 
 /// Logs the failure of a record that has no callback, unless `logged` is set. Then sets `logged`.

@@ -25,25 +25,25 @@ struct CallInfo {
 };
 
 /// In the order of TransactionCall.
-constexpr CallInfo kCalls[] = {{"initTransactions()", State::Initializing},
-                               {"beginTransaction()", State::Open},
-                               {"sendOffsetsToTransaction()", State::Open},
-                               {"commitTransaction()", State::Committing},
-                               {"abortTransaction()", State::Aborting}};
+constexpr CallInfo kCalls[] = {{"initialize transactions", State::Initializing},
+                               {"begin a transaction", State::Open},
+                               {"send offsets to the transaction", State::Open},
+                               {"commit the transaction", State::Committing},
+                               {"abort the transaction", State::Aborting}};
 
 State targetOf(TransactionCall call) noexcept { return kCalls[static_cast<std::size_t>(call)].target; }
 
 Error notAllowed(std::string_view call, std::string_view reason) {
-  return {ErrorCode::IllegalState, fmt::format("cannot call {}: {}", call, reason)};
+  return {ErrorCode::IllegalState, fmt::format("cannot {}: {}", call, reason)};
 }
 
 std::string_view explain(State state) noexcept {
   switch (state) {
     case State::Uninitialized:
     case State::Initializing:
-      return "initTransactions() must complete first";
+      return "transactions must be initialized first";
     case State::Ready:
-      return "no transaction is open; call beginTransaction() first";
+      return "no transaction is open; begin one first";
     case State::Committing:
       return "the transaction is being committed";
     case State::Aborting:
@@ -102,12 +102,12 @@ Error TransactionCore::checkCall(TransactionCall call) const {
   if (state_ == State::Fatal) return error_;
   const bool aborts = call == TransactionCall::Abort;
   if (call_ && !(aborts && call_ == TransactionCall::SendOffsets))
-    return notAllowed(nameOf(call), fmt::format("{} timed out; repeat it first", nameOf(*call_)));
+    return notAllowed(nameOf(call), fmt::format("the call to {} timed out; repeat it first", nameOf(*call_)));
   if (state_ == State::Abortable && !aborts) return error_;
   const bool stays = state_ == targetOf(call);
   if (call == TransactionCall::SendOffsets ? stays : !stays && kTransactionStates.allows(state_, targetOf(call)))
     return {};
-  return notAllowed(nameOf(call), call == TransactionCall::Init ? "it has already completed" : explain(state_));
+  return notAllowed(nameOf(call), call == TransactionCall::Init ? "they are already initialized" : explain(state_));
 }
 
 void TransactionCore::finishCall(Error result) noexcept {
@@ -124,13 +124,13 @@ Error TransactionCore::timeoutError(TransactionCall call) const {
   std::string cause = attempt_.request ? "the coordinator has not responded" : "some records are not acknowledged yet";
   if (attempt_.lastFailure) cause = attempt_.lastFailure.message();
   return {ErrorCode::RequestTimedOut,
-          fmt::format("{} timed out after {} ms (max.block.ms): {}; repeat the call", nameOf(call),
+          fmt::format("the call to {} timed out after {} ms (max.block.ms): {}; repeat the call", nameOf(call),
                       std::chrono::duration_cast<Millis>(settings_.maxBlock).count(), cause)};
 }
 
 Error TransactionCore::sendError() const {
   if (state_ == State::Fatal || state_ == State::Abortable) return error_;
-  return notAllowed("send()", state_ == State::Open ? "another transaction began during the call" : explain(state_));
+  return notAllowed("send", state_ == State::Open ? "another transaction began during the call" : explain(state_));
 }
 
 bool TransactionCore::inTransaction() const noexcept {

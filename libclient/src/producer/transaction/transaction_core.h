@@ -50,9 +50,6 @@ inline constexpr auto kTransactionStates = [] {
                                           {S::Fatal, "Fatal", {}}});
 }();
 
-/// The error of records that are dropped because their transaction will not commit (KIP-654).
-inline constexpr ErrorCode kDroppedRecord = ErrorCode::TransactionAborted;
-
 /// Returns true if the producer lacks the permission for its producer id or its transactional id.
 [[nodiscard]] bool isUnauthorized(const Error& error) noexcept;
 
@@ -61,7 +58,7 @@ inline constexpr Duration kMarkerBackoff = std::chrono::microseconds(500);
 
 enum class TransactionCall : std::uint8_t { Init, Begin, SendOffsets, Commit, Abort };
 
-/// Returns the public name of a call, such as "commitTransaction()".
+/// Returns the words for a call in messages, such as "commit the transaction".
 [[nodiscard]] std::string_view nameOf(TransactionCall call) noexcept;
 
 /// The arguments of sendOffsetsToTransaction(). Threading: immutable.

@@ -61,8 +61,7 @@ std::optional<Error> TransactionDriver::beginCall(TransactionCall call, std::sha
   if (offsets != nullptr && offsets->offsets.empty()) return Error();  // as in Java, in any state
   const MutexLock lock(mutex_);
   if (inCall_)
-    return Error(ErrorCode::IllegalState,
-                 fmt::format("cannot call {}: another transaction call is running", nameOf(call)));
+    return Error(ErrorCode::IllegalState, fmt::format("cannot {}: another transaction call is running", nameOf(call)));
   if (Error error = core_.call(call, std::move(offsets))) return error;
   publish();
   if (core_.hasResult()) return core_.takeResult();

@@ -1,0 +1,169 @@
+#include "producer/application/queued_record_driver.h"
+
+#include <klamm/detail/interceptor_chain.h>
+
+#include <algorithm>
+
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
+
+namespace klamm::producer {
+namespace {
+
+using VisitAction = QueuedRecords::VisitAction;
+
+/// How often a queued record checks for memory, because the socket may release a batch's memory after its response.
+constexpr Millis kMemoryPollInterval{2};
+
+}  // namespace
+
+QueuedRecordDriver::QueuedRecordDriver(RecordAccumulator& accumulator, client::Client& client, TopicLookup& topics,
+                                       RecordAppender& appender, SenderDriver& sender, TransactionDriver* transactions,
+                                       BufferWatch& bufferWatch, const Clock& clock)
+    : accumulator_(accumulator),
+      settings_(accumulator.settings()),
+      client_(client),
+      topics_(topics),
+      appender_(appender),
+      sender_(sender),
+      transactions_(transactions),
+      bufferWatch_(bufferWatch),
+      clock_(clock),
+      alarm_(client.loop(), [this] { appendAll(); }) {}
+
+void QueuedRecordDriver::wakeIfQueued() {
+  if (!accumulator_.queued().empty()) alarm_.ringAt(clock_.now());
+}
+
+void QueuedRecordDriver::appendAll() {
+  QueuedRecords& queued = accumulator_.queued();
+  const std::uint64_t removed = queued.removed();
+  bool needsMemory = false;
+  for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic)) {
+    const bool hasMemory = appendTopic(*topic);
+    if (!hasMemory) needsMemory = true;
+  }
+  const bool beginsToWait = needsMemory && !noLinger_;
+  if (beginsToWait) noLinger_.emplace(accumulator_);
+  if (needsMemory) bufferWatch_.start();
+  if (needsMemory)
+    alarm_.ringAt(clock_.now() + kMemoryPollInterval);
+  else
+    noLinger_.reset();
+  if (beginsToWait || queued.removed() != removed) sender_.drive();  // a flush or a transaction may be done
+}
+
+bool QueuedRecordDriver::appendTopic(Topic& topic) {
+  // The topic has records, so their transaction cannot end before the visit.
+  if (const Error dropped = transactions_ != nullptr ? transactions_->dropError() : Error()) {
+    dropTopic(topic, dropped);
+    return true;
+  }
+  const std::size_t partitions = topic.currentPartitionCount();
+  if (topic.awaitsMetadata && !topic.isHeld(partitions)) return true;
+  const QueuedRecord* lacksMetadata = nullptr;
+  bool hasMemory = true;
+  accumulator_.queued().visit(topic, [&](QueuedRecord& queued) {
+    if (queued.partitionsNeeded() > partitions) {
+      if (lacksMetadata == nullptr) lacksMetadata = &queued;
+      return partitions == 0 ? VisitAction::Stop : VisitAction::Skip;
+    }
+    hasMemory = appendRecord(queued);
+    return hasMemory ? VisitAction::Remove : VisitAction::Stop;
+  });
+  if (lacksMetadata != nullptr && !topic.awaitsMetadata) lookUp(topic, *lacksMetadata);
+  return hasMemory;
+}
+
+bool QueuedRecordDriver::appendRecord(QueuedRecord& queued) {
+  if (!queued.reservation || queued.reservation->isGranted()) {
+    Error error;
+    try {
+      const auto appended = appender_.append(queued.record, queued.callback, 0, /*mayBlock=*/false, &queued);
+      if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended);
+      if (appended) return true;
+      error = appended.error();
+    } catch (...) {  // from the partitioner, or for lack of memory: send() would have thrown it to its caller
+      error = detail::currentExceptionAsError();
+    }
+    if (error.code() != ErrorCode::WouldBlock || queued.reservation) {
+      failQueued(queued, error);
+      return true;
+    }
+    // Wait in the same line as blocked threads and other topics, so that none of them starves.
+    if (queued.reservation.emplace(accumulator_.pool(), accumulator_.memoryFor(queued.record)).isGranted())
+      return appendRecord(queued);
+  }
+  if (clock_.now() < queued.deadline) return false;
+  failQueued(queued, noMemoryFor(queued.reservation->bytes()));
+  return true;
+}
+
+void QueuedRecordDriver::lookUp(Topic& topic, const QueuedRecord& first) {
+  const client::Snapshot snapshot = client_.metadata().snapshot();
+  const Result<Topic*> found = topics_.findTopic(topic.name, first.record.partition.value_or(-1), *snapshot,
+                                                 first.deadline - settings_.maxBlock);
+  if (!found) {
+    failLookup(topic, found.error(), TimePoint::max());
+    return;
+  }
+  if (*found != nullptr) {
+    wakeIfQueued();
+    return;
+  }
+  topic.awaitsMetadata = true;
+  const auto done = [this, &topic, deadline = first.deadline](const Result<client::Snapshot>& next) {
+    topic.awaitsMetadata = false;
+    // Accepted records outlast a refused handshake or login, unless the cluster has never answered.
+    if (next || (client::isAuthenticationFailure(next.error()) && client_.metadata().version() != 0)) {
+      wakeIfQueued();
+      return;
+    }
+    failLookup(topic, next.error(), std::max(deadline, clock_.now()));
+  };
+  client_.metadata().await(snapshot->version, first.deadline, done);
+}
+
+void QueuedRecordDriver::failLookup(Topic& topic, const Error& error, TimePoint now) {
+  const bool timedOut = error.code() == ErrorCode::RequestTimedOut;
+  const std::uint64_t removed = accumulator_.queued().removed();
+  accumulator_.queued().visit(topic, [&](QueuedRecord& queued) {
+    if (timedOut && queued.deadline > now) return VisitAction::Stop;
+    if (queued.partitionsNeeded() <= topic.currentPartitionCount()) return VisitAction::Skip;
+    const std::int32_t partition = queued.record.partition.value_or(-1);
+    failQueued(queued,
+               timedOut ? Error(error.code(), topics_.describeMissingTopic(topic.name, partition, error)) : error);
+    return VisitAction::Remove;
+  });
+  accumulator_.queued().removed() != removed ? sender_.driveOrDefer() : wakeIfQueued();
+}
+
+void QueuedRecordDriver::failQueued(QueuedRecord& queued, const Error& error) {
+  const bool isFatal = transactions_ != nullptr && transactions_->onRecordFailed(error, false);
+  reportQueued(queued, isFatal ? error.asFatal() : error);
+}
+
+void QueuedRecordDriver::dropAll(const Error& error) {
+  QueuedRecords& queued = accumulator_.queued();
+  for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic))
+    dropTopic(*topic, error);
+}
+
+void QueuedRecordDriver::dropTopic(Topic& topic, const Error& error) {
+  // Two captures fit into a std::function, so this allocates nothing.
+  accumulator_.queued().visit(topic, [this, &error](QueuedRecord& queued) {
+    reportQueued(queued, error);
+    return VisitAction::Remove;
+  });
+}
+
+void QueuedRecordDriver::reportQueued(QueuedRecord& queued, const Error& error) noexcept {
+  accumulator_.queued().releaseRoom(queued);  // the callback may send again
+  try {
+    appender_.reportFailure(queued.record, queued.callback, error);
+  } catch (...) {
+    client_.log().error("topic '{}': a send callback threw", queued.record.topic);
+  }
+}
+
+}  // namespace klamm::producer

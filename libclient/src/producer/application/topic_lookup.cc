@@ -1,0 +1,132 @@
+#include "producer/application/topic_lookup.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <utility>
+
+#include "client/errors/cause.h"
+
+namespace klamm::producer {
+namespace {
+
+/// How often to mark a topic as in use. metadata.max.idle.ms is at least 5 s.
+constexpr std::int64_t kTouchMillis = 1000;
+
+/// Metadata arrives on the I/O thread, so a callback cannot wait for it.
+Error cannotWaitFor(std::string_view topic) {
+  return {ErrorCode::RequestTimedOut,
+          fmt::format("cannot wait for the metadata of topic '{}' in a callback; look up its partitions beforehand",
+                      topic)};
+}
+
+}  // namespace
+
+TopicLookup::TopicLookup(RecordAccumulator& accumulator, client::Client& client, SenderDriver& sender,
+                         client::StallLog& stalls, const std::atomic<bool>& closing, const Clock& clock)
+    : accumulator_(accumulator),
+      settings_(accumulator.settings()),
+      client_(client),
+      sender_(sender),
+      stalls_(stalls),
+      closing_(closing),
+      clock_(clock) {}
+
+Result<Topic*> TopicLookup::usableTopic(const detail::BytesRecord& record, TimePoint& deadline) {
+  Topic* topic = accumulator_.topics().find(record.topic);
+  if (topic != nullptr) [[likely]] {
+    const PartitionTable* table = topic->currentTable.load(std::memory_order_acquire);
+    if (table != nullptr && (!record.partition || static_cast<std::size_t>(*record.partition) < table->queues.size()))
+      return topic;
+  }
+  if (deadline == RecordAccumulator::kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
+  return awaitTopic(record.topic, record.partition.value_or(-1), deadline);
+}
+
+Result<Topic*> TopicLookup::findTopic(std::string_view name, std::int32_t partition,
+                                      const client::ClusterSnapshot& snapshot, TimePoint since) {
+  Topic& topic = accumulator_.topics().findOrAdd(name);
+  client_.metadata().touch(name);  // after every update, since max.block.ms may exceed metadata.max.idle.ms
+  sender_.applyTopic(topic, snapshot);
+  const PartitionTable* table = topic.currentTable.load(std::memory_order_acquire);
+  if (table != nullptr && partition < static_cast<std::int32_t>(table->queues.size())) return &topic;
+  const client::TopicMetadata* known = snapshot.topic(name);
+  const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
+  if (error == ErrorCode::TopicAuthorizationFailed) {
+    client_.metadata().requestUpdate("a record's topic was denied");
+    if (known->receivedAt <= since) return nullptr;  // the permission may have come since then
+  }
+  if (client::refusesTopic(error)) return fail(client::topicError(error, name));
+  if (known != nullptr && error == ErrorCode::None && partition >= 0)
+    stalls_.fail(client::StallLog::Subject(name, partition), ErrorCode::UnknownTopicOrPartition, clock_.now());
+  if (known != nullptr) client_.metadata().requestUpdate("a record's topic or partition is unknown");
+  return nullptr;
+}
+
+Result<Topic*> TopicLookup::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
+  client::Metadata& metadata = client_.metadata();
+  client::Snapshot snapshot = metadata.snapshot();
+  TimePoint since = client_.loop().runsHere() ? TimePoint::min() : clock_.now();  // a callback cannot ask again
+  if (deadline == RecordAccumulator::kNeverWait) since = TimePoint::max();        // a later attempt hears of a denial
+  for (;;) {
+    if (Result<Topic*> topic = findTopic(name, partition, *snapshot, since); !topic || *topic != nullptr) return topic;
+    if (deadline == RecordAccumulator::kNeverWait)
+      return fail(ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name));
+    if (client_.loop().runsHere()) return fail(cannotWaitFor(name));
+    Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
+    if (closing_.load(std::memory_order_acquire))
+      return fail(ErrorCode::Closed, "the producer was closed while the call waited for metadata");
+    if (next) {
+      snapshot = *std::move(next);
+      continue;
+    }
+    if (next.error().code() != ErrorCode::RequestTimedOut) return fail(std::move(next).error());
+    return fail(ErrorCode::RequestTimedOut, describeMissingTopic(name, partition, next.error()));
+  }
+}
+
+std::string TopicLookup::describeMissingTopic(std::string_view name, std::int32_t partition, const Error& wait) {
+  const PartitionTable* table = accumulator_.topics().findOrAdd(name).currentTable.load(std::memory_order_acquire);
+  const auto waited = std::chrono::duration_cast<Millis>(settings_.maxBlock).count();
+  const client::Snapshot snapshot = client_.metadata().snapshot();
+  const client::TopicMetadata* known = snapshot->topic(name);
+  if (known != nullptr && known->error == ErrorCode::UnknownTopicOrPartition)
+    return fmt::format("topic '{}' does not exist (waited {} ms for it)", name, waited);
+  if (known != nullptr && known->error != ErrorCode::None)
+    return fmt::format("cannot look up topic '{}': {} (waited {} ms)", name, Error(known->error).message(), waited);
+  if (table != nullptr) {
+    return fmt::format("topic '{}' has no partition {}: its partition count is {} (waited {} ms)", name, partition,
+                       table->queues.size(), waited);
+  }
+  const Error failure = client_.network().status(client::kAnyNode, client::Channel::General).lastFailure;
+  const std::string cause = failure ? client::causeOf(failure) : wait.context();
+  return fmt::format("cannot look up topic '{}'{}{} (waited {} ms)", name, cause.empty() ? "" : ": ", cause, waited);
+}
+
+void TopicLookup::touch(Topic& topic) {
+  const std::int64_t now = clock_.coarseWallMillis();
+  const std::int64_t last = topic.touchedAt.load(std::memory_order_relaxed);
+  if (now - last < kTouchMillis && now >= last) [[likely]]
+    return;
+  topic.touchedAt.store(now, std::memory_order_relaxed);
+  client_.metadata().touch(topic.name);
+}
+
+Error TopicLookup::partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) {
+  const TimePoint deadline = clock_.now() + settings_.maxBlock;
+  const Result<Topic*> usable = awaitTopic(topic, -1, deadline);
+  if (!usable) return usable.error();
+  // A newer snapshot may have dropped the topic meanwhile.
+  client::Snapshot snapshot = client_.metadata().snapshot();
+  while (snapshot->topic(topic) == nullptr) {
+    if (client_.loop().runsHere()) return cannotWaitFor(topic);
+    client_.metadata().touch(topic);
+    Result<client::Snapshot> next = client::awaitUpdate(client_.metadata(), snapshot->version, deadline);
+    if (!next) return next.error();
+    snapshot = *std::move(next);
+  }
+  partitions = snapshot->partitionInfos(topic);
+  return {};
+}
+
+}  // namespace klamm::producer

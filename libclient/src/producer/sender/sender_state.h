@@ -1,0 +1,104 @@
+#pragma once
+// The types that the sender's classes share. Threading: guarded by the sender's lock.
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/clock.h"
+#include "client/logging/stall_log.h"
+#include "client/network/network_client.h"
+#include "producer/accumulator/topic.h"
+#include "producer/sender/request_limit.h"
+#include "producer/sender/request_window.h"
+#include "protocol/02_list_offsets.h"
+#include "protocol/23_offset_for_leader_epoch.h"
+#include "protocol/61_describe_producers.h"
+
+namespace klamm::producer {
+
+/// The requests in flight to one broker, and the queues that wait for it.
+struct BrokerState {
+  BrokerState(client::NodeId withId, std::size_t maxInFlight, TimePoint now)
+      : id(withId), window(maxInFlight), lastDrained(now) {}
+
+  const client::NodeId id;
+  std::size_t inFlight = 0;
+  std::size_t smallInFlight = 0;  ///< small requests in flight; limited by `window`
+  RequestWindow window;
+  RequestLimit limit = {};
+  BrokerBackpressure backpressure = {};
+  TimePoint lastDrained;
+  TimePoint connectAt = {};   ///< the earliest time to ask for a connection; TimePoint::max() during an attempt
+  Error connectFailure = {};  ///< of the last attempt
+  TimePoint burstEnds = TimePoint::min();  ///< a request before this time belongs to the same burst as the last
+  std::vector<BatchQueue*> ready = {};
+  std::vector<BatchQueue*> lingering = {};  ///< the other queues that it leads, unless they are empty or blocked
+  std::size_t turn = 0;                     ///< the index in `ready` at which the next request starts
+  std::size_t waiters = 0;                  ///< threads that wait for the requests in flight
+  bool isSlowAndShared = false;             ///< the last request with waiters had many, and took longer than linger.ms
+
+  /// With a request each, more threads than this would take all slots, and the rest would wait a whole round trip.
+  static constexpr std::size_t kManyWaiters = 4;
+
+  /// Returns true if a batch with waiters may stop lingering. Only many threads have to share requests. A slow
+  /// broker also serves one request for all of them sooner than two for half of them each.
+  [[nodiscard]] bool servesWaiters() const noexcept { return waiters < kManyWaiters && !isSlowAndShared; }
+};
+
+/// Batches in flight to one broker.
+struct DrainedRequest {
+  BrokerState* node = nullptr;
+  std::vector<std::unique_ptr<Batch>> batches = {};
+  std::int16_t minVersion = 0;
+  std::int16_t maxVersion = 0;
+  TimePoint sentAt = {};
+  std::size_t waiters = 0;  ///< the sum of Batch::waiters
+                            /// Small requests in flight when this was sent, including itself. 0 if it is not small.
+  std::size_t smallInFlight = 0;
+  bool unsent = false;                  ///< there was no memory to send it; tick() retries its batches
+  std::atomic<bool> isWritten = false;  ///< a connection has taken its bytes; the driver sets this without the lock
+
+  [[nodiscard]] std::size_t bytes() const noexcept {
+    std::size_t sum = 0;
+    for (const auto& batch : batches) sum += batch->size;
+    return sum;
+  }
+};
+
+/// A request for a ReplicationWait.
+struct LeaderLookup {
+  BatchQueue* queue = nullptr;
+  client::NodeId leader = -1;
+  std::variant<protocol::ListOffsetsRequest, protocol::OffsetForLeaderEpochRequest, protocol::DescribeProducersRequest>
+      request = {};
+};
+
+using Completions = std::vector<Completion>;
+
+/// Work for the driver. Events add to it.
+struct SenderActions {
+  std::set<const Topic*> topicsInUse = {};                     ///< keep these topics in the metadata
+  std::string metadataUpdate = {};                             ///< if not empty, refresh the metadata for this reason
+  std::vector<std::shared_ptr<DrainedRequest>> requests = {};  ///< encode and send these in order; from drain() only
+  std::vector<LeaderLookup> lookups = {};                      ///< send these; from drain() only
+  std::vector<client::NodeId> connects = {};                   ///< wait for these connections; from drain() only
+  bool needsProducerId = false;                                ///< send InitProducerId; from drain() only
+  Completions completions = {};                                ///< run these callbacks in order; never from drain()
+  bool pauses = false;                                         ///< call resume() after them
+};
+
+[[nodiscard]] inline PartitionSendState& stateOf(const BatchQueue& queue) noexcept {
+  return queue.topic.sendStates[static_cast<std::size_t>(queue.partition)];
+}
+
+[[nodiscard]] inline client::StallLog::Subject subjectOf(const BatchQueue& queue) noexcept {
+  return client::StallLog::Subject(queue.topic.name, queue.partition);
+}
+
+}  // namespace klamm::producer
