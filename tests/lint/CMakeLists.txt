@@ -1,5 +1,6 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 klamm_test(lint.structure TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_structure.py ${PROJECT_SOURCE_DIR} PROPERTIES COST 100)
+klamm_test(lint.layout TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_layout.py)
 klamm_test(lint.config_keys TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_config_keys.py)
 klamm_test(lint.documents TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_documents.py)
 klamm_test(lint.tiers TIER quick COMMAND ${python} ${PROJECT_SOURCE_DIR}/packaging/dev/suites.py check ${CMAKE_BINARY_DIR})
