@@ -185,7 +185,7 @@ class QuorumCore {
   /// Returns the voters and observers that have fetched in this epoch, by node id. Leader only.
   [[nodiscard]] const std::map<std::int32_t, ReplicaProgress>& progress() const noexcept { return progress_; }
 
-  // --- changes of the voters, one at a time (quorum_voters.cc) -------------------------------------------------------
+  // --- changes of the voters, one at a time --------------------------------------------------------------------------
   // Each returns the set for the leader to append, or Apache Kafka's error.
   [[nodiscard]] Result<VoterSet> withVoterAdded(const Voter& voter, TimePoint now) const;
   [[nodiscard]] Result<VoterSet> withVoterRemoved(const ReplicaKey& voter) const;
