@@ -8,34 +8,34 @@
 
 namespace klamm::avro {
 
-tl::unexpected<Error> Walk::failure(const Node& root, ErrorCode code) const {
+tl::unexpected<Error> Traversal::failure(const Node& root, ErrorCode code) const {
   return fail(code,
               fmt::format("{}{}: {}", root.names ? shortName(root.label()) : "value", problem_.path, problem_.cause));
 }
 
-bool Walk::expected(const Node& node, std::string_view found) {
+bool Traversal::expected(const Node& node, std::string_view found) {
   return refuse("expected {}, but got {}", node.describe(), found);
 }
 
-bool Walk::unknown(const Node& node, std::string_view key) {
+bool Traversal::unknown(const Node& node, std::string_view key) {
   return refuse("{} has no {} {}", node.describe(), node.type == AvroType::Enum ? "symbol" : "field", excerpt(key));
 }
 
-bool Walk::missing(const Field& field) {
+bool Traversal::missing(const Field& field) {
   return refuse("the field is missing and has no default") || inField(field.name);
 }
 
-bool Walk::checkUnrounded(const Node& node, std::int64_t value) {
+bool Traversal::checkUnrounded(const Node& node, std::int64_t value) {
   const double stored = node.type == AvroType::Float ? static_cast<float>(value) : static_cast<double>(value);
   const bool isExact = stored < 0x1p63 && static_cast<std::int64_t>(stored) == value;
   return isExact || refuse("a {} cannot hold {}", node.label(), value);
 }
 
-bool Walk::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
-bool Walk::inItem(std::size_t index) { return inPart(fmt::format("[{}]", index)); }
-bool Walk::inEntry(std::string_view key) { return inPart(fmt::format("[{}]", excerpt(key))); }
+bool Traversal::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
+bool Traversal::inItem(std::size_t index) { return inPart(fmt::format("[{}]", index)); }
+bool Traversal::inEntry(std::string_view key) { return inPart(fmt::format("[{}]", excerpt(key))); }
 
-bool Walk::inPart(const std::string& part) {
+bool Traversal::inPart(const std::string& part) {
   if (!problem_.path.starts_with("..")) problem_.path.insert(0, problem_.path.size() < 300 ? part : "..");
   return false;
 }

@@ -66,7 +66,7 @@ T load(const void* from) {
 /// The base of the classes that walk recursively over a value or a schema. An error must name the path of the bad
 /// field, but tracking that path would slow down every success. So a failing step only calls refuse() and returns
 /// false. Each caller then adds its own part of the path with inField(), inItem() or inEntry(). Threading: one thread.
-class Walk {
+class Traversal {
  public:
   /// Returns the failure as "Order.lines[2].cents: cause".
   [[nodiscard]] tl::unexpected<Error> failure(const Node& root, ErrorCode code = ErrorCode::SerializationFailed) const;
@@ -105,7 +105,7 @@ class Walk {
 
 /// Reads untrusted data. A few bytes can claim a billion items, so the reader has a budget that grows with the size of
 /// the input. It pays for memory and work with spend() before it uses them. Threading: one thread.
-class BinaryInput : public Walk {
+class BinaryInput : public Traversal {
  public:
   BinaryInput(BytesView data, AvroLimits limits)
       : at_(data.data()),
@@ -206,7 +206,7 @@ class BinaryInput : public Walk {
 };
 
 /// Appends to a vector through a small buffer, because growing a vector for each number is slow. Threading: one thread.
-class BinaryOutput : public Walk {
+class BinaryOutput : public Traversal {
  public:
   explicit BinaryOutput(Bytes& out) : out_(out), start_(out.size()) {}
   BinaryOutput(const BinaryOutput&) = delete;
@@ -221,13 +221,13 @@ class BinaryOutput : public Walk {
 
  protected:
   bool writeLong(std::int64_t value) {
-    if (room() < 10) flush();
+    if (freeBytes() < 10) flush();
     at_ = storeVarint(at_, zigzag(value));
     return true;
   }
   bool writeCount(std::size_t value) { return writeLong(static_cast<std::int64_t>(value)); }
   bool writeFixed(std::string_view bytes) {
-    if (bytes.size() > room()) return writeLarge(bytes);
+    if (bytes.size() > freeBytes()) return writeLarge(bytes);
     if (!bytes.empty()) std::memcpy(std::exchange(at_, at_ + bytes.size()), bytes.data(), bytes.size());
     return true;
   }
@@ -252,10 +252,10 @@ class BinaryOutput : public Walk {
   bool writeText(const Node& node, std::string_view text);
   bool writeUtf8(std::string_view text);
 
-  /// Calls shortPath(at, item) for each item. That writes up to 100 bytes and returns their end, or returns null to
-  /// have fullPath(item) called. The position then stays in a register; a member would be reloaded after each byte.
+  /// Calls fastPath(at, item) for each item. That writes up to 100 bytes and returns their end, or returns null to
+  /// have slowPath(item) called. The position then stays in a register; a member would be reloaded after each byte.
   template <class Items, class Short, class Full>
-  bool writeEach(const Items& items, const Short& shortPath, const Full& fullPath) {
+  bool writeEach(const Items& items, const Short& fastPath, const Full& slowPath) {
     std::byte* at = at_;
     for (const auto& item : items) {
       if (at > buffer_ + sizeof buffer_ - 100) [[unlikely]] {
@@ -263,12 +263,12 @@ class BinaryOutput : public Walk {
         flush();
         at = buffer_;
       }
-      if (std::byte* end = shortPath(at, item)) [[likely]] {
+      if (std::byte* end = fastPath(at, item)) [[likely]] {
         at = end;
         continue;
       }
       at_ = at;
-      if (!fullPath(item)) return false;
+      if (!slowPath(item)) return false;
       at = at_;
     }
     at_ = at;
@@ -286,7 +286,7 @@ class BinaryOutput : public Walk {
   }
 
  private:
-  [[nodiscard]] std::size_t room() const { return static_cast<std::size_t>(buffer_ + sizeof buffer_ - at_); }
+  [[nodiscard]] std::size_t freeBytes() const { return static_cast<std::size_t>(buffer_ + sizeof buffer_ - at_); }
   void flush();
   bool writeLarge(std::string_view bytes);
   bool writeFloat(double value);

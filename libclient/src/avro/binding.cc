@@ -47,10 +47,10 @@ std::size_t positionOf(const Node& node, std::string_view member) {
   return index == kNone && member.ends_with('_') ? node.findOrAlias(member.substr(0, member.size() - 1)) : index;
 }
 
-Shortcut shortcutOf(const Binding& binding) {
+FastPath fastPathOf(const Binding& binding) {
   using Kind = Shape::Kind;
-  const auto when = [&](Kind kind, Shortcut shortcut, bool holds = true) {
-    return binding.kind == kind && holds ? shortcut : Shortcut::None;
+  const auto when = [&](Kind kind, FastPath fastPath, bool holds = true) {
+    return binding.kind == kind && holds ? fastPath : FastPath::None;
   };
   const Shape& shape = *binding.shape;
   const auto& links = binding.links;
@@ -59,32 +59,32 @@ Shortcut shortcutOf(const Binding& binding) {
   };
   switch (binding.node->type) {
     case AvroType::Null:
-      return when(Kind::Null, Shortcut::Null);
+      return when(Kind::Null, FastPath::Null);
     case AvroType::Boolean:
-      return when(Kind::Bool, Shortcut::Bool);
+      return when(Kind::Bool, FastPath::Bool);
     case AvroType::Int:
-      return when(Kind::Integer, Shortcut::Int, shape.isSigned && shape.size == 4);
+      return when(Kind::Integer, FastPath::Int, shape.isSigned && shape.size == 4);
     case AvroType::Long:
-      return when(Kind::Integer, Shortcut::Long, shape.isSigned && shape.size == 8);
+      return when(Kind::Integer, FastPath::Long, shape.isSigned && shape.size == 8);
     case AvroType::Float:
-      return when(Kind::Float, Shortcut::Float);
+      return when(Kind::Float, FastPath::Float);
     case AvroType::Double:
-      return when(Kind::Double, Shortcut::Double);
+      return when(Kind::Double, FastPath::Double);
     case AvroType::String:
-      return when(Kind::String, Shortcut::String);
+      return when(Kind::String, FastPath::String);
     case AvroType::Enum:
-      return when(Kind::Enum, Shortcut::Ordinal, shape.size == 4 && std::all_of(links.begin(), links.end(), isOrdinal));
+      return when(Kind::Enum, FastPath::Ordinal, shape.size == 4 && std::all_of(links.begin(), links.end(), isOrdinal));
     case AvroType::Union:
-      return when(Kind::Choice, Shortcut::Choice);
+      return when(Kind::Choice, FastPath::Choice);
     default:
-      return Shortcut::None;
+      return FastPath::None;
   }
 }
 
 /// Builds the bindings of a schema and a C++ type. It remembers each pair, so that recursive types end.
-class Binder : public Walk {
+class Binder : public Traversal {
  public:
-  Binder(detail::AvroBindingState& state, Purpose purpose) : state_(state), purpose_(purpose) {}
+  Binder(detail::AvroBindingState& state, Direction direction) : state_(state), direction_(direction) {}
 
   /// Binds the type of a field, of an item or of the root. Returns null after a failure.
   const Binding* bind(const Node& node, Shape::Describe type) {
@@ -100,7 +100,7 @@ class Binder : public Walk {
   using Kind = Shape::Kind;
   /// A struct or an enum may have another name than its Avro type. Only if a union or a variant has several candidates
   /// do the names have to match, because nothing else tells them apart.
-  struct ByName {
+  struct MatchByName {
     bool records;
     bool enums;
   };
@@ -119,9 +119,9 @@ class Binder : public Walk {
   }
 
   /// Returns 0 if the types do not match, and otherwise more for a closer match. Ignores fields and items.
-  int fit(const Node& node, const Shape& shape, ByName byName) {
+  int fit(const Node& node, const Shape& shape, MatchByName byName) {
     const auto is = [&](AvroType type, int score = 9) { return node.type == type ? score : 0; };
-    const bool reads = purpose_ == Purpose::Read;
+    const bool reads = direction_ == Direction::Read;
     switch (shape.kind) {
       case Kind::Null:
         return is(AvroType::Null);
@@ -165,25 +165,25 @@ class Binder : public Walk {
     return best;
   }
 
-  bool canWrite(const Node& node, const Shape& shape, ByName byName) {
+  bool canWrite(const Node& node, const Shape& shape, MatchByName byName) {
     if (node.type != AvroType::Union) return fit(node, shape, byName) > 0;
     return std::any_of(node.children.begin(), node.children.end(),
                        [&](const Node* branch) { return fit(*branch, shape, byName) > 0; });
   }
 
-  bool mismatch(const Binding& binding, ByName byName) {
+  bool mismatch(const Binding& binding, MatchByName byName) {
     return refuse("the schema's {} does not match {}{}", binding.node->describe(), describeShape(*binding.shape),
                   byName.records || byName.enums ? "; in this union, structs and enums match by name" : "");
   }
 
-  const Binding* bind(const Node& node, const Shape& shape, ByName byName) {
+  const Binding* bind(const Node& node, const Shape& shape, MatchByName byName) {
     const Binding*& known = known_[{&node, &shape, byName.records, byName.enums}];
     if (known != nullptr) return known;
     Binding& binding =
         state_.bindings.emplace_back(Binding{.kind = shape.kind, .isUnion = false, .node = &node, .shape = &shape});
     known = &binding;
     if (!fill(binding, byName)) return nullptr;
-    binding.shortcut = shortcutOf(binding);
+    binding.fastPath = fastPathOf(binding);
     return known;
   }
 
@@ -192,13 +192,13 @@ class Binder : public Walk {
     return child != nullptr;
   }
 
-  bool fill(Binding& binding, ByName byName) {
+  bool fill(Binding& binding, MatchByName byName) {
     const Node& node = *binding.node;
     const Shape& shape = *binding.shape;
     if (shape.kind == Kind::Value) return true;
-    if (shape.kind == Kind::Choice && purpose_ != Purpose::Read) return allAlternatives(binding, byName);
+    if (shape.kind == Kind::Choice && direction_ != Direction::Read) return allAlternatives(binding, byName);
     binding.isUnion = node.type == AvroType::Union;
-    if (binding.isUnion && purpose_ == Purpose::Read)
+    if (binding.isUnion && direction_ == Direction::Read)
       return std::all_of(node.children.begin(), node.children.end(),
                          [&](const Node* branch) { return link(binding, bind(*branch, shape, byName)); });
     if (binding.isUnion || shape.kind == Kind::Choice) return closest(binding, byName);
@@ -207,7 +207,7 @@ class Binder : public Walk {
     return shape.members.empty() || link(binding, bind(*node.children[0], shape.members[0].describe)) || inPart("[]");
   }
 
-  bool allAlternatives(Binding& binding, ByName byName) {
+  bool allAlternatives(Binding& binding, MatchByName byName) {
     if (!canWrite(*binding.node, *binding.shape, byName)) return mismatch(binding, byName);
     for (const Shape::Member& member : binding.shape->members)
       if (!link(binding, bind(*binding.node, shapeOf(member.describe), byName))) return false;
@@ -215,7 +215,7 @@ class Binder : public Walk {
   }
 
   /// Picks the branch to write, or the alternative to read into.
-  bool closest(Binding& binding, ByName byName) {
+  bool closest(Binding& binding, MatchByName byName) {
     const auto node = [&](std::size_t i) { return binding.isUnion ? binding.node->children[i] : binding.node; };
     const auto shape = [&](std::size_t i) {
       return binding.isUnion ? binding.shape : &shapeOf(binding.shape->members[i].describe);
@@ -237,7 +237,7 @@ class Binder : public Walk {
     binding.links.resize(node.names->keys.size());
     for (const Shape::Member& member : binding.shape->members) {
       const std::size_t index = positionOf(node, member.name);
-      if (index == kNone && isEnum && purpose_ == Purpose::Read) continue;
+      if (index == kNone && isEnum && direction_ == Direction::Read) continue;
       if (index == kNone) return unknown(node, member.name);
       if (binding.links[index].binding != nullptr)
         return refuse("two members of {} match {}", describeShape(*binding.shape), excerpt(node.names->keys[index]));
@@ -246,7 +246,7 @@ class Binder : public Walk {
     }
     for (std::size_t i = 0; i < binding.links.size(); ++i) {
       if (binding.links[i].binding != nullptr) continue;
-      if (isEnum && purpose_ == Purpose::Read)
+      if (isEnum && direction_ == Direction::Read)
         return refuse("KLAMM_AVRO_SYMBOLS({}, ...) lacks the symbol {}", binding.shape->name, node.names->keys[i]);
       if (!isEnum)
         return refuse("KLAMM_AVRO_FIELDS({}, ...) lacks this field", binding.shape->name) ||
@@ -256,16 +256,16 @@ class Binder : public Walk {
   }
 
   detail::AvroBindingState& state_;
-  Purpose purpose_;
+  Direction direction_;
   std::map<std::tuple<const Node*, const Shape*, bool, bool>, const Binding*> known_;
 };
 
 }  // namespace
 
 Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type, const AvroSchema& schema,
-                                                                 Purpose purpose) {
+                                                                 Direction direction) {
   auto state = std::make_shared<detail::AvroBindingState>(schema);
-  Binder binder(*state, purpose);
+  Binder binder(*state, direction);
   if (binder.bind(Access::root(schema), type) == nullptr)
     return binder.failure(Access::root(schema), ErrorCode::IllegalArgument);
   return state;

@@ -20,9 +20,9 @@ namespace klamm::avro {
 
 using Shape = detail::AvroShape;
 
-/// The common pairs of types, for which the loops over fields have a short path. The C++ type equals the schema's.
+/// The common pairs of types, for which the loops over fields have a fast path. The C++ type equals the schema's.
 /// Ordinal is a 32-bit enum whose values are the symbols' positions.
-enum class Shortcut : std::uint8_t { None, Null, Bool, Int, Long, Float, Double, String, Ordinal, Choice };
+enum class FastPath : std::uint8_t { None, Null, Bool, Int, Long, Float, Double, String, Ordinal, Choice };
 
 /// Pairs one type of the schema with one C++ type. A Choice is a C++ type with alternatives, such as std::optional or
 /// std::variant. `isUnion` means that the schema has a union here. The meaning of the links depends on the kind:
@@ -49,15 +49,15 @@ struct Binding {
   const Node* node = nullptr;
   const Shape* shape = nullptr;
   std::vector<Link> links = {};
-  Shortcut shortcut = Shortcut::None;
+  FastPath fastPath = FastPath::None;
 };
 
-enum class Purpose : std::uint8_t { Read, Write };
+enum class Direction : std::uint8_t { Read, Write };
 
 /// Fails with IllegalArgument and the path of the first mismatch.
 [[nodiscard]] Result<std::shared_ptr<const detail::AvroBindingState>> bindType(Shape::Describe type,
                                                                                const AvroSchema& schema,
-                                                                               Purpose purpose);
+                                                                               Direction direction);
 
 }  // namespace klamm::avro
 

@@ -34,7 +34,7 @@ const std::string& AvroSchema::fullName() const noexcept { return state_->fullNa
 std::string AvroSchema::toString() const { return avro::printSchema(*this, false); }
 
 std::vector<std::string> AvroSchema::incompatibilities(const AvroSchema& writer) const {
-  return avro::Plan(writer, *this).incompatibilities();
+  return avro::ResolutionPlan(writer, *this).incompatibilities();
 }
 
 Bytes toAvroDecimal(std::int64_t unscaled, std::size_t size) {
@@ -54,19 +54,19 @@ std::int64_t fromAvroDecimal(BytesView bytes) {
 
 namespace detail {
 
-struct AvroPlanState : avro::Plan {
-  using Plan::Plan;
+struct AvroPlanState : avro::ResolutionPlan {
+  using ResolutionPlan::ResolutionPlan;
 };
 
 UntypedAvroWriter::UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema)
-    : binding_(valueOrThrow(avro::bindType(type, schema, avro::Purpose::Write))) {}
+    : binding_(valueOrThrow(avro::bindType(type, schema, avro::Direction::Write))) {}
 
 void UntypedAvroWriter::write(const void* value, Bytes& out) const {
   if (const Status status = avro::encode(binding_->bindings.front(), value, out); !status) throwError(status.error());
 }
 
 UntypedAvroReader::UntypedAvroReader(AvroShape::Describe type, const AvroSchema& schema, AvroLimits limits)
-    : binding_(valueOrThrow(avro::bindType(type, schema, avro::Purpose::Read))),
+    : binding_(valueOrThrow(avro::bindType(type, schema, avro::Direction::Read))),
       plan_(std::make_shared<AvroPlanState>(schema, schema)),
       limits_(limits) {}
 

@@ -10,6 +10,7 @@ namespace klamm::avro {
 /// Appends the value. Leaves `out` unchanged after a failure.
 [[nodiscard]] Status encode(const Binding& binding, const void* value, Bytes& out);
 /// Overwrites the value. The binding must belong to the step's reader.
-[[nodiscard]] Status decode(const Step& step, const Binding& binding, BytesView data, AvroLimits limits, void* value);
+[[nodiscard]] Status decode(const ResolutionStep& step, const Binding& binding, BytesView data, AvroLimits limits,
+                            void* value);
 
 }  // namespace klamm::avro

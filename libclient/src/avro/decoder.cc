@@ -49,10 +49,10 @@ class Decoder : public BinaryInput {
  public:
   using BinaryInput::BinaryInput;
 
-  [[gnu::noinline]] bool read(const Step* step, const Binding* binding, void* to) {
+  [[gnu::noinline]] bool read(const ResolutionStep* step, const Binding* binding, void* to) {
     if (binding->kind == Kind::Value) return read(step, *static_cast<AvroValue*>(to));
     if (!step->isDirect) {
-      const Step::Link* link = follow(*step);
+      const ResolutionStep::Link* link = follow(*step);
       if (link == nullptr) return false;
       step = link->step;
       if (binding->isUnion) binding = binding->links[link->index].binding;
@@ -93,22 +93,22 @@ class Decoder : public BinaryInput {
   /// The memory of a map's entry without its value.
   static constexpr std::size_t kEntrySize = 64;
 
-  [[gnu::cold, gnu::noinline]] const Step::Link* incompatible(const Step& step) {
+  [[gnu::cold, gnu::noinline]] const ResolutionStep::Link* incompatible(const ResolutionStep& step) {
     refuse("{}", step.cause());
     return nullptr;
   }
 
   /// Takes a step that has a union on either side. Reads the writer's branch index, if there is one, and returns the
   /// link to the step for the value itself. Returns null after a failure.
-  const Step::Link* follow(const Step& step) {
+  const ResolutionStep::Link* follow(const ResolutionStep& step) {
     if (step.fails) return incompatible(step);
     std::size_t index = 0;
     if (step.from == AvroType::Union && !readIndex(step.links.size(), index)) return nullptr;
-    const Step::Link& link = step.links[index];
+    const ResolutionStep::Link& link = step.links[index];
     return link.step->isDirect ? &link : incompatible(*link.step);
   }
 
-  bool integer(const Step& step, const Shape& shape, void* to) {
+  bool integer(const ResolutionStep& step, const Shape& shape, void* to) {
     std::int64_t value = 0;
     if (!readInteger(step.from, value)) return false;
     storeInteger(shape, value, to);
@@ -118,7 +118,7 @@ class Decoder : public BinaryInput {
   }
 
   template <class T>
-  bool real(const Step& step, T& to) {
+  bool real(const ResolutionStep& step, T& to) {
     if (step.from == (sizeof to == sizeof(float) ? AvroType::Float : AvroType::Double)) return readRaw(to);
     float narrow = 0;
     std::int64_t whole = 0;
@@ -130,14 +130,14 @@ class Decoder : public BinaryInput {
     return true;
   }
 
-  bool symbol(const Step& step, std::size_t& index) {
+  bool symbol(const ResolutionStep& step, std::size_t& index) {
     std::size_t written = 0;
     if (!readIndex(step.links.size(), written)) return false;
     index = step.links[written].index;
     return index != kNone || unknown(*step.reader, step.writer->names->keys[written]);
   }
 
-  bool text(const Step& step, std::string_view& content) {
+  bool text(const ResolutionStep& step, std::string_view& content) {
     if (step.from == AvroType::Fixed) return readFixed(step.writer->size, content);
     if (step.from != AvroType::Enum) return readString(content);
     std::size_t index = 0;
@@ -153,14 +153,14 @@ class Decoder : public BinaryInput {
     return true;
   }
 
-  [[gnu::noinline]] bool string(const Step& step, std::string& to) {
+  [[gnu::noinline]] bool string(const ResolutionStep& step, std::string& to) {
     std::string_view content;
     if (!text(step, content)) return false;
     overwrite(to, content);
     return true;
   }
 
-  [[gnu::noinline]] bool bytes(const Step& step, const Binding& binding, void* to) {
+  [[gnu::noinline]] bool bytes(const ResolutionStep& step, const Binding& binding, void* to) {
     std::string_view content;
     if (!text(step, content)) return false;
     const BytesView view = asBytes(content);
@@ -171,7 +171,7 @@ class Decoder : public BinaryInput {
     return true;
   }
 
-  bool enumerator(const Step& step, const Binding& binding, void* to) {
+  bool enumerator(const ResolutionStep& step, const Binding& binding, void* to) {
     std::size_t index = 0;
     if (!symbol(step, index)) return false;
     storeInteger(*binding.shape, binding.links[index].position, to);
@@ -191,14 +191,14 @@ class Decoder : public BinaryInput {
 
   /// Calls field(link) once for each of the reader's fields, with the input at its data or its default.
   template <class ReadField>
-  bool fields(const Step& step, const ReadField& field) {
+  bool fields(const ResolutionStep& step, const ReadField& field) {
     if (!enter() || !spend(step.links.size() + step.added.size(), kValueCost)) return false;
     const Field* written = step.writer->fields.data();
-    for (const Step::Link& link : step.links) {
+    for (const ResolutionStep::Link& link : step.links) {
       if (link.step == nullptr ? !skip(*written->type) : !field(link)) return inField(written->name);
       ++written;
     }
-    for (const Step::Link& link : step.added) {
+    for (const ResolutionStep::Link& link : step.added) {
       const Field& added = step.reader->fields[link.index];
       if (link.step == nullptr) return missing(added);
       const std::byte* at = std::exchange(at_, added.defaultBytes.data());
@@ -210,43 +210,43 @@ class Decoder : public BinaryInput {
     return leave();
   }
 
-  bool member(const Step* step, const Binding* binding, void* to) {
+  bool member(const ResolutionStep* step, const Binding* binding, void* to) {
     if (!step->isDirect) {
-      if (binding->shortcut != Shortcut::Choice) return read(step, binding, to);
-      const Step::Link* link = follow(*step);
+      if (binding->fastPath != FastPath::Choice) return read(step, binding, to);
+      const ResolutionStep::Link* link = follow(*step);
       if (link == nullptr) return false;
       step = link->step;
       binding = binding->links[link->index].binding;
       if (!select(binding, to)) return false;
     }
     std::int64_t number = 0;
-    switch (binding->shortcut) {
-      case Shortcut::Null:
+    switch (binding->fastPath) {
+      case FastPath::Null:
         return true;
-      case Shortcut::Bool:
+      case FastPath::Bool:
         return readBool(*static_cast<bool*>(to));
-      case Shortcut::Int:
+      case FastPath::Int:
         return readInteger(AvroType::Int, number) && std::memcpy(to, &number, 4) != nullptr;
-      case Shortcut::Long:
+      case FastPath::Long:
         return readInteger(step->from, number) && std::memcpy(to, &number, 8) != nullptr;
-      case Shortcut::Double:
+      case FastPath::Double:
         return real(*step, *static_cast<double*>(to));
-      case Shortcut::String:
+      case FastPath::String:
         return string(*static_cast<std::string*>(to));
-      case Shortcut::Ordinal:
+      case FastPath::Ordinal:
         return enumerator(*step, *binding, to);
       default:
         return read(step, binding, to);
     }
   }
 
-  [[gnu::noinline, gnu::flatten]] bool members(const Step& step, const Binding& binding, char* to) {
-    return fields(step, [this, to, links = binding.links.data()](const Step::Link& link) {
+  [[gnu::noinline, gnu::flatten]] bool members(const ResolutionStep& step, const Binding& binding, char* to) {
+    return fields(step, [this, to, links = binding.links.data()](const ResolutionStep::Link& link) {
       return member(link.step, links[link.index].binding, to + links[link.index].position);
     });
   }
 
-  [[gnu::noinline]] bool vector(const Step& step, const Binding& binding, void* to) {
+  [[gnu::noinline]] bool vector(const ResolutionStep& step, const Binding& binding, void* to) {
     const Binding* item = binding.links[0].binding;
     const std::size_t size = item->shape->size;
     char* data = nullptr;
@@ -255,7 +255,7 @@ class Decoder : public BinaryInput {
         [&](std::size_t index, std::string_view) { return read(step.links[0].step, item, data + index * size); });
   }
 
-  [[gnu::noinline]] bool flags(const Step& step, const Binding& binding, std::vector<bool>& to) {
+  [[gnu::noinline]] bool flags(const ResolutionStep& step, const Binding& binding, std::vector<bool>& to) {
     const auto item = [&](std::size_t index, std::string_view) {
       bool flag = false;
       if (!read(step.links[0].step, binding.links[0].binding, &flag)) return false;
@@ -265,7 +265,7 @@ class Decoder : public BinaryInput {
     return readItems(*step.writer, 1, [&](std::size_t total) { to.resize(total); }, item);
   }
 
-  [[gnu::noinline]] bool map(const Step& step, const Binding& binding, void* to) {
+  [[gnu::noinline]] bool map(const ResolutionStep& step, const Binding& binding, void* to) {
     const Binding* item = binding.links[0].binding;
     binding.shape->prepare(to, 0);
     return readItems(
@@ -275,9 +275,9 @@ class Decoder : public BinaryInput {
         });
   }
 
-  bool read(const Step* step, AvroValue& to) {
+  bool read(const ResolutionStep* step, AvroValue& to) {
     if (!step->isDirect) {
-      const Step::Link* link = follow(*step);
+      const ResolutionStep::Link* link = follow(*step);
       if (link == nullptr) return false;
       step = link->step;
     }
@@ -318,17 +318,17 @@ class Decoder : public BinaryInput {
 
   [[gnu::noinline]] static void clear(AvroValue& value) { value = {}; }
 
-  static void name(const Step& step, AvroValue& to) {
+  static void name(const ResolutionStep& step, AvroValue& to) {
     if (Access::names(to) != step.reader->names) Access::names(to) = step.reader->names;
   }
 
-  [[gnu::noinline]] static void reshape(const Step& step, AvroValue& to) {
+  [[gnu::noinline]] static void reshape(const ResolutionStep& step, AvroValue& to) {
     Access::items(to).resize(step.reader->fields.size());
     name(step, to);
   }
 
   /// Also keeps the symbol's position, which the encoder uses for the same schema.
-  bool symbol(const Step& step, AvroValue& to) {
+  bool symbol(const ResolutionStep& step, AvroValue& to) {
     std::size_t index = 0;
     if (!symbol(step, index)) return false;
     name(step, to);
@@ -337,21 +337,21 @@ class Decoder : public BinaryInput {
     return spend(Access::text(to).size());
   }
 
-  [[gnu::noinline, gnu::flatten]] bool record(const Step& step, AvroValue& to) {
+  [[gnu::noinline, gnu::flatten]] bool record(const ResolutionStep& step, AvroValue& to) {
     if (!spend(step.reader->fields.size(), sizeof to)) return false;
     if (Access::names(to) != step.reader->names) reshape(step, to);
-    return fields(step, [this, items = Access::items(to).data()](const Step::Link& link) {
+    return fields(step, [this, items = Access::items(to).data()](const ResolutionStep::Link& link) {
       return read(link.step, items[link.index]);
     });
   }
 
-  [[gnu::noinline]] bool array(const Step& step, std::vector<AvroValue>& to) {
+  [[gnu::noinline]] bool array(const ResolutionStep& step, std::vector<AvroValue>& to) {
     return readItems(
         *step.writer, sizeof(AvroValue), [&](std::size_t total) { to.resize(total); },
         [&](std::size_t index, std::string_view) { return read(step.links[0].step, to[index]); });
   }
 
-  [[gnu::noinline]] bool entries(const Step& step, AvroValue& to) {
+  [[gnu::noinline]] bool entries(const ResolutionStep& step, AvroValue& to) {
     auto& items = Access::items(to);
     auto& names = Access::names(to);
     if (!names) names = std::make_shared<detail::AvroNames>();
@@ -369,7 +369,7 @@ class Decoder : public BinaryInput {
 
 }  // namespace
 
-Status decode(const Step& step, const Binding& binding, BytesView data, AvroLimits limits, void* value) {
+Status decode(const ResolutionStep& step, const Binding& binding, BytesView data, AvroLimits limits, void* value) {
   Decoder decoder(data, limits);
   if (decoder.read(&step, &binding, value)) return {};
   return decoder.failure(*step.reader);

@@ -71,7 +71,7 @@ int branchScore(const Node& branch, const AvroValue& value) {
   }
 }
 
-// The short paths of BinaryOutput::writeEach().
+// The fast paths of BinaryOutput::writeEach().
 
 template <class T>
 std::byte* putRaw(std::byte* at, T value) {
@@ -86,27 +86,27 @@ std::byte* putRaw(std::byte* at, T value) {
 
 [[gnu::always_inline]] inline std::byte* putMember(std::byte* at, const Binding* binding, const void* from) {
   for (;;) {
-    switch (binding->shortcut) {
-      case Shortcut::None:
+    switch (binding->fastPath) {
+      case FastPath::None:
         return nullptr;
-      case Shortcut::Null:
+      case FastPath::Null:
         return at;
-      case Shortcut::Bool:
+      case FastPath::Bool:
         return putRaw(at, load<bool>(from));
-      case Shortcut::Int:
+      case FastPath::Int:
         return storeVarint(at, zigzag(load<std::int32_t>(from)));
-      case Shortcut::Long:
+      case FastPath::Long:
         return storeVarint(at, zigzag(load<std::int64_t>(from)));
-      case Shortcut::Float:
+      case FastPath::Float:
         return putRaw(at, load<float>(from));
-      case Shortcut::Double:
+      case FastPath::Double:
         return putRaw(at, load<double>(from));
-      case Shortcut::String:
+      case FastPath::String:
         return putString(at, *static_cast<const std::string*>(from));
-      case Shortcut::Ordinal:
+      case FastPath::Ordinal:
         return load<std::uint32_t>(from) < binding->links.size() ? storeVarint(at, zigzag(load<std::uint32_t>(from)))
                                                                  : nullptr;
-      case Shortcut::Choice:
+      case FastPath::Choice:
         break;
     }
     const auto [held, index] = binding->shape->content(from);
@@ -228,14 +228,14 @@ class Encoder : public BinaryOutput {
   }
 
   [[gnu::noinline]] bool members(const Binding& binding, const char* from) {
-    const auto shortPath = [from](std::byte* at, const Binding::Link& link) {
+    const auto fastPath = [from](std::byte* at, const Binding::Link& link) {
       return putMember(at, link.binding, from + link.position);
     };
-    const auto fullPath = [&](const Binding::Link& link) {
+    const auto slowPath = [&](const Binding::Link& link) {
       const Field& field = binding.node->fields[&link - binding.links.data()];
       return write(link.binding, from + link.position) || inField(field.name);
     };
-    return enter() && writeEach(binding.links, shortPath, fullPath) && leave();
+    return enter() && writeEach(binding.links, fastPath, slowPath) && leave();
   }
 
   bool openBlock(std::size_t count) { return enter() && (count == 0 || writeCount(count)); }
@@ -337,9 +337,9 @@ class Encoder : public BinaryOutput {
     const auto& names = Access::names(value);
     if (names != node.names && (!names || names->keys != node.names->keys)) return fieldsByName(node, value) && leave();
     const AvroValue* next = value.items().data();
-    const auto shortPath = [&](std::byte* at, const Field& field) { return putValue(at, field.type, *next++); };
-    const auto fullPath = [&](const Field& field) { return write(*field.type, next[-1]) || inField(field.name); };
-    return writeEach(node.fields, shortPath, fullPath) && leave();
+    const auto fastPath = [&](std::byte* at, const Field& field) { return putValue(at, field.type, *next++); };
+    const auto slowPath = [&](const Field& field) { return write(*field.type, next[-1]) || inField(field.name); };
+    return writeEach(node.fields, fastPath, slowPath) && leave();
   }
 
   [[gnu::noinline]] bool fieldsByName(const Node& node, const AvroValue& value) {

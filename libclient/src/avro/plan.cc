@@ -21,12 +21,12 @@ int closeness(const Node& writer, const Node& reader) {
   return shortName(writer.label()) == shortName(reader.label()) ? 1 : 0;
 }
 
-std::string renamed(const Step& step) {
+std::string renamed(const ResolutionStep& step) {
   return fmt::format("the writer's {} is named {} in the reader's schema, which has no alias for it",
                      step.writer->describe(), step.reader->label());
 }
 
-std::string pathOf(const Step* step) {
+std::string pathOf(const ResolutionStep* step) {
   std::string path;
   for (; step->parent != nullptr; step = step->parent) {
     if (path.size() > 300) return ".." + path;
@@ -43,13 +43,13 @@ bool converts(AvroType from, AvroType to) noexcept {
   return from == to || (std::min(from, to) == AvroType::Bytes && std::max(from, to) == AvroType::String);
 }
 
-std::string Step::cause() const {
+std::string ResolutionStep::cause() const {
   if (writer == nullptr) return "the two schemas are too complex to compare";
   if (from == to && closeness(*writer, *reader) == 0) return renamed(*this);
   return fmt::format("the writer's {} cannot be read as {}", writer->describe(), reader->describe());
 }
 
-Plan::Plan(AvroSchema writer, AvroSchema reader, Resolution resolution)
+ResolutionPlan::ResolutionPlan(AvroSchema writer, AvroSchema reader, Resolution resolution)
     : writer_(std::move(writer)), reader_(std::move(reader)), resolution_(resolution) {
   stepFor(Access::root(writer_), Access::root(reader_), nullptr);
   // A queue instead of recursion, because a flat text can chain any number of named types.
@@ -60,8 +60,9 @@ Plan::Plan(AvroSchema writer, AvroSchema reader, Resolution resolution)
   steps_.push_back({.reader = &Access::root(reader_), .fails = true});
 }
 
-const Step* Plan::stepFor(const Node& writer, const Node& reader, const Step* parent, std::string_view field) {
-  const Step*& step = known_[{&writer, &reader}];
+const ResolutionStep* ResolutionPlan::stepFor(const Node& writer, const Node& reader, const ResolutionStep* parent,
+                                              std::string_view field) {
+  const ResolutionStep*& step = known_[{&writer, &reader}];
   if (step != nullptr) return step;
   work_ += 8;
   steps_.push_back(
@@ -69,15 +70,16 @@ const Step* Plan::stepFor(const Node& writer, const Node& reader, const Step* pa
   return step = &steps_.back();
 }
 
-void Plan::resolve(Step& step) {
+void ResolutionPlan::resolve(ResolutionStep& step) {
   const Node& writer = *step.writer;
   const Node& reader = *step.reader;
   step.resolution = resolution_;
   work_ += writer.positions.size() + reader.fields.size() + reader.aliases.size();
   if (step.from == AvroType::Union) {
     for (const Node* branch : writer.children) {
-      const Step::Link link = step.to == AvroType::Union ? resolveBranch(*branch, step) : Step::Link();
-      step.links.push_back(link.step != nullptr ? link : Step::Link{stepFor(*branch, reader, &step)});
+      const ResolutionStep::Link link =
+          step.to == AvroType::Union ? resolveBranch(*branch, step) : ResolutionStep::Link();
+      step.links.push_back(link.step != nullptr ? link : ResolutionStep::Link{stepFor(*branch, reader, &step)});
     }
     return;
   }
@@ -101,7 +103,7 @@ void Plan::resolve(Step& step) {
   }
 }
 
-Step::Link Plan::resolveBranch(const Node& writer, const Step& step) {
+ResolutionStep::Link ResolutionPlan::resolveBranch(const Node& writer, const ResolutionStep& step) {
   const auto& branches = step.reader->children;
   std::size_t best = step.reader->find(writer.label());
   if (best == kNone || branches[best]->type != writer.type) {
@@ -120,7 +122,7 @@ Step::Link Plan::resolveBranch(const Node& writer, const Step& step) {
 
 /// Finds the writer's field for each of the reader's. An alias counts only if no other field of the reader has that
 /// name or has already taken that field.
-void Plan::resolveFields(Step& step) {
+void ResolutionPlan::resolveFields(ResolutionStep& step) {
   step.links.resize(step.writer->fields.size());
   for (std::size_t i = 0; i < step.reader->fields.size(); ++i) {
     const Field& field = step.reader->fields[i];
@@ -139,8 +141,8 @@ void Plan::resolveFields(Step& step) {
   }
 }
 
-Status Plan::checkLogicalTypes() const {
-  for (const Step& step : steps_) {
+Status ResolutionPlan::checkLogicalTypes() const {
+  for (const ResolutionStep& step : steps_) {
     if (!step.isDirect) continue;
     const Node& from = *step.writer;
     const Node& to = *step.reader;
@@ -155,9 +157,9 @@ Status Plan::checkLogicalTypes() const {
   return {};
 }
 
-std::vector<std::string> Plan::incompatibilities() const {
+std::vector<std::string> ResolutionPlan::incompatibilities() const {
   std::vector<std::string> messages;
-  for (const Step& step : steps_) {
+  for (const ResolutionStep& step : steps_) {
     if (messages.size() == kMaxMessages) break;
     const auto add = [&](const std::string& cause, std::string_view field = {}) {
       if (messages.size() < kMaxMessages)
@@ -166,7 +168,7 @@ std::vector<std::string> Plan::incompatibilities() const {
     if (step.fails) add(step.cause());
     if (!step.isDirect) continue;
     if (closeness(*step.writer, *step.reader) == 0) add(renamed(step));
-    for (const Step::Link& link : step.added)
+    for (const ResolutionStep::Link& link : step.added)
       if (link.step == nullptr)
         add("the reader's field has no default, and the writer's schema lacks it",
             step.reader->fields[link.index].name);

@@ -32,11 +32,11 @@ namespace klamm::avro {
 enum class Resolution : std::uint8_t { Standard, Exact };
 
 /// How to read one type of the writer as one type of the reader. Threading: immutable once planned.
-struct Step {
+struct ResolutionStep {
   /// Threading: value type.
   struct Link {
-    const Step* step = nullptr;  ///< null for a symbol or a skipped field
-    std::size_t index = kNone;   ///< the reader's field, branch or symbol
+    const ResolutionStep* step = nullptr;  ///< null for a symbol or a skipped field
+    std::size_t index = kNone;             ///< the reader's field, branch or symbol
   };
 
   const Node* writer = nullptr;
@@ -50,7 +50,7 @@ struct Step {
   std::vector<Link> links = {};
   /// The fields that only the reader has. The step reads the default, and is null if there is none.
   std::vector<Link> added = {};
-  const Step* parent = nullptr;
+  const ResolutionStep* parent = nullptr;
   std::string_view field = {};  ///< the reader's field that leads here from the parent
 
   /// Returns why the step fails.
@@ -58,12 +58,12 @@ struct Step {
 };
 
 /// Threading: immutable, so thread-safe.
-class Plan {
+class ResolutionPlan {
  public:
-  Plan(AvroSchema writer, AvroSchema reader, Resolution resolution = Resolution::Standard);
-  Plan(const Plan&) = delete;
+  ResolutionPlan(AvroSchema writer, AvroSchema reader, Resolution resolution = Resolution::Standard);
+  ResolutionPlan(const ResolutionPlan&) = delete;
 
-  [[nodiscard]] const Step& root() const { return steps_.front(); }
+  [[nodiscard]] const ResolutionStep& root() const { return steps_.front(); }
   /// Returns up to 100 messages. Each pair of types appears once, with its shortest path.
   [[nodiscard]] std::vector<std::string> incompatibilities() const;
   /// Fails with SerializationFailed if a value would change its meaning. Resolution ignores logical types, so it would
@@ -71,16 +71,17 @@ class Plan {
   [[nodiscard]] Status checkLogicalTypes() const;
 
  private:
-  const Step* stepFor(const Node& writer, const Node& reader, const Step* parent, std::string_view field = {});
-  void resolve(Step& step);
-  void resolveFields(Step& step);
-  Step::Link resolveBranch(const Node& writer, const Step& step);
+  const ResolutionStep* stepFor(const Node& writer, const Node& reader, const ResolutionStep* parent,
+                                std::string_view field = {});
+  void resolve(ResolutionStep& step);
+  void resolveFields(ResolutionStep& step);
+  ResolutionStep::Link resolveBranch(const Node& writer, const ResolutionStep& step);
 
   AvroSchema writer_;
   AvroSchema reader_;
   Resolution resolution_;
-  std::deque<Step> steps_;
-  std::map<std::pair<const Node*, const Node*>, const Step*> known_;
+  std::deque<ResolutionStep> steps_;
+  std::map<std::pair<const Node*, const Node*>, const ResolutionStep*> known_;
   std::size_t work_ = 0;
 };
 

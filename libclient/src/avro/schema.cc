@@ -106,7 +106,7 @@ class SchemaParser {
     const std::size_t first = state_.nodes.size();
     KLAMM_TRY_ASSIGN(state_.root, type(state_.documents.back(), ""));
     if (!undefined_.empty()) {
-      const Use& use = undefined_.begin()->second;
+      const ForwardReference& use = undefined_.begin()->second;
       path_ = use.path;
       return invalid("unknown type " + excerpt(use.name) + "; define it, or reference its schema");
     }
@@ -122,7 +122,7 @@ class SchemaParser {
  private:
   using Json = JsonTree::Type;
   /// The first use of a type whose definition may follow.
-  struct Use {
+  struct ForwardReference {
     std::size_t node;
     std::string_view name;
     std::string path;
@@ -184,7 +184,7 @@ class SchemaParser {
     if (undefined_.contains(node.label())) return &node;
     if (space.size() + path_.size() > budget_) return invalid("too many types are used before their definition");
     budget_ -= space.size() + path_.size();
-    undefined_.emplace(node.label(), Use{position, name, path_});
+    undefined_.emplace(node.label(), ForwardReference{position, name, path_});
     return &node;
   }
 
@@ -329,7 +329,7 @@ class SchemaParser {
   const Import* document_ = nullptr;
   std::map<const Node*, const Import*> definedIn_;
   std::string path_;
-  std::map<std::string_view, Use> undefined_;
+  std::map<std::string_view, ForwardReference> undefined_;
   std::size_t budget_ = 1 << 20;  // for the parts that can be much larger than their text
 };
 

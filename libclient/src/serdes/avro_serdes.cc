@@ -30,7 +30,7 @@ WriteValue converting(const WriteValue& write, const AvroSchema& own, const Avro
       ByteWriter(out).writeVarint(zigzag(static_cast<std::int64_t>(branch)));
       write(value, out);
     };
-  const auto plan = std::make_shared<const avro::Plan>(own, chosen, avro::Resolution::Exact);
+  const auto plan = std::make_shared<const avro::ResolutionPlan>(own, chosen, avro::Resolution::Exact);
   if (const Status status = plan->checkLogicalTypes(); !status) throwError(status.error());
   return [write, plan, writer = AvroWriter<>(chosen)](const void* value, Bytes& out) {
     constexpr AvroLimits kOwnData = {.baseBytes = 64U << 20U, .expansion = 1024};
