@@ -51,9 +51,9 @@ class LruCache {
 /// A cache that is read for each record. Up to 64 entries are pinned: they are never replaced, so finding one takes no
 /// lock and counts no reference. The others go to an LruCache. Threading: thread-safe.
 template <class T>
-class HotCache {
+class PinningCache {
  public:
-  explicit HotCache(std::size_t capacity) : others_(capacity) {}
+  explicit PinningCache(std::size_t capacity) : others_(capacity) {}
 
   [[nodiscard]] const T* findPinned(std::string_view key) noexcept {
     for (std::size_t probe = 0; probe < kProbes; ++probe) {

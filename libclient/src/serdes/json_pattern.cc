@@ -38,20 +38,20 @@ class PatternTranslator {
   explicit PatternTranslator(std::string_view pattern) : rest_(pattern) {}
 
   Result<std::string> run() {
-    KLAMM_TRY_ASSIGN(const Piece whole, alternatives(0));
+    KLAMM_TRY_ASSIGN(const Fragment whole, alternatives(0));
     if (!rest_.empty()) return badPattern("it has an unmatched ')'");
     // RE2 starts a search at each byte, and would find \B within a character.
     return hasNonBoundary_ ? fmt::format("^[{}]*(?:{})", kAnyCharacter, whole.text) : whole.text;
   }
 
-  struct Counts {
+  struct RepeatCounts {
     int min = 0;
     int max = 0;
     bool isOpen = false;  ///< then max equals min
   };
   /// Translates ^x{min,max}$, where x is one character, to ^x*$. The caller checks the length. That is the usual form
   /// of a large repeat, and has no limit this way.
-  std::optional<std::pair<std::string, Counts>> runWithoutLength() {
+  std::optional<std::pair<std::string, RepeatCounts>> runWithoutLength() {
     if (!take("^") || rest_.empty() || startsWithAny("()") || startsWithoutCharacter()) return std::nullopt;
     const auto one = atom();
     const auto counts = one && take("{") ? takeCounts() : std::nullopt;
@@ -60,7 +60,7 @@ class PatternTranslator {
   }
 
  private:
-  struct Piece {
+  struct Fragment {
     std::string text = {};
     int repeats = 1;  ///< the largest product of nested repeats
   };
@@ -95,9 +95,9 @@ class PatternTranslator {
     return startsWithAny("*+?") || (rest_.starts_with('{') && rest_.substr(1, 1).find_first_of(",0123456789") == 0);
   }
 
-  Result<Piece> alternatives(int depth) {
+  Result<Fragment> alternatives(int depth) {
     if (depth > kMaxGroupDepth) return badPattern("its groups are nested too deeply");
-    Piece all;
+    Fragment all;
     while (!rest_.empty() && rest_[0] != ')') {
       if (all.text.size() > kMaxTranslatedBytes) return patternTooLarge();
       if (startsWithoutCharacter()) {
@@ -107,35 +107,35 @@ class PatternTranslator {
         take(same);
         continue;
       }
-      KLAMM_TRY_ASSIGN(Piece piece, take("(") ? group(depth) : atom());
-      if (startsRepeat()) KLAMM_TRY(repeat(piece));
-      all.text += piece.text;
-      all.repeats = std::max(all.repeats, piece.repeats);
+      KLAMM_TRY_ASSIGN(Fragment fragment, take("(") ? group(depth) : atom());
+      if (startsRepeat()) KLAMM_TRY(repeat(fragment));
+      all.text += fragment.text;
+      all.repeats = std::max(all.repeats, fragment.repeats);
     }
     return all;
   }
 
-  Result<Piece> group(int depth) {
+  Result<Fragment> group(int depth) {
     if (startsWithAny("?") && !take("?:")) {
       if (!take("?<") || takeWhile(kNameCharacters).empty() || !take(">"))
         return badPattern("lookahead, lookbehind and flags are not supported");
     }
-    KLAMM_TRY_ASSIGN(Piece inner, alternatives(depth + 1));
+    KLAMM_TRY_ASSIGN(Fragment inner, alternatives(depth + 1));
     if (!take(")")) return badPattern("it has an unmatched '('");
     inner.text = "(?:" + inner.text + ')';
     return inner;
   }
 
-  Result<Piece> atom() {
+  Result<Fragment> atom() {
     if (startsRepeat()) return badPattern("it has a misplaced or possessive repeat");
-    if (take(".")) return Piece{R"([^\n\r\x{2028}\x{2029}])"};
+    if (take(".")) return Fragment{R"([^\n\r\x{2028}\x{2029}])"};
     if (take("[")) return characterClass();
     if (rest_[0] == ']' && mayBeInJavaClass_) return badPattern("its brackets are ambiguous; escape the inner ones");
     KLAMM_TRY_ASSIGN(const Characters one, characters());
-    return Piece{one.set.empty() ? one.text() : '[' + one.set + ']'};
+    return Fragment{one.set.empty() ? one.text() : '[' + one.set + ']'};
   }
 
-  Result<Piece> characterClass() {
+  Result<Fragment> characterClass() {
     const bool isNegated = take("^");
     std::string content;
     while (!take("]")) {
@@ -150,9 +150,9 @@ class PatternTranslator {
       const bool isRange = first.set.empty() && last.set.empty();  // otherwise the dash means itself
       content += (isRange ? "-" : "\\-") + last.text();
     }
-    if (!content.empty()) return Piece{fmt::format("[{}{}]", isNegated ? "^" : "", content)};
+    if (!content.empty()) return Fragment{fmt::format("[{}{}]", isNegated ? "^" : "", content)};
     mayBeInJavaClass_ = true;
-    return Piece{fmt::format("[{}{}]", isNegated ? "" : "^", kAnyCharacter)};
+    return Fragment{fmt::format("[{}{}]", isNegated ? "" : "^", kAnyCharacter)};
   }
 
   Result<Characters> characters() {
@@ -217,23 +217,23 @@ class PatternTranslator {
     return Characters{0, fmt::format("\\{}{{{}}}", letter, name)};
   }
 
-  std::optional<Counts> takeCounts() {
+  std::optional<RepeatCounts> takeCounts() {
     const auto min = parseDecimal<int>(takeWhile(kDigits));
     const bool hasComma = take(",");
     const bool isOpen = hasComma && rest_.starts_with('}');
     const auto max = hasComma && !isOpen ? parseDecimal<int>(takeWhile(kDigits)) : min;
     if (!min || !max || *max < *min || !take("}")) return std::nullopt;
-    return Counts{*min, *max, isOpen};
+    return RepeatCounts{*min, *max, isOpen};
   }
 
-  Status repeat(Piece& piece) {
+  Status repeat(Fragment& fragment) {
     if (!take("{")) {
-      piece.text += rest_[0];
+      fragment.text += rest_[0];
       rest_.remove_prefix(1);
     } else {
       const auto counts = takeCounts();
       if (!counts) return badPattern("it has an invalid repeat");
-      KLAMM_TRY(countedRepeat(piece, *counts));
+      KLAMM_TRY(countedRepeat(fragment, *counts));
     }
     take("?");  // laziness does not change whether a text matches
     return {};
@@ -241,18 +241,18 @@ class PatternTranslator {
 
   /// Splits a repeat into steps that RE2 accepts. With steps of 3, x{4,11} becomes
   /// x{3}(?:x{3}(?:x{3}x{0,2}|x{0,2})|x{1,2}). A row of x{0,3} would be shorter, but far slower to match.
-  static Status countedRepeat(Piece& piece, Counts counts) {
+  static Status countedRepeat(Fragment& fragment, RepeatCounts counts) {
     auto [min, max, isOpen] = counts;
-    const int step = kMaxRe2Repeat / piece.repeats;
-    piece.repeats *= std::clamp(max, 1, step);
-    const std::string one = std::exchange(piece.text, {});
+    const int step = kMaxRe2Repeat / fragment.repeats;
+    fragment.repeats *= std::clamp(max, 1, step);
+    const std::string one = std::exchange(fragment.text, {});
     std::string closing;
     for (; max > step; max -= step, min = std::max(0, min - step)) {
-      piece.text += fmt::format("{}{}{{{}}}", min < step ? "(?:" : "", one, step);
+      fragment.text += fmt::format("{}{}{{{}}}", min < step ? "(?:" : "", one, step);
       if (min < step) closing.insert(0, fmt::format("|{}{{{},{}}})", one, min, step - 1));
-      if (piece.text.size() > kMaxTranslatedBytes) return patternTooLarge();
+      if (fragment.text.size() > kMaxTranslatedBytes) return patternTooLarge();
     }
-    piece.text += fmt::format("{}{{{},{}}}{}", one, min, isOpen ? "" : std::to_string(max), closing);
+    fragment.text += fmt::format("{}{{{},{}}}{}", one, min, isOpen ? "" : std::to_string(max), closing);
     return {};
   }
 

@@ -287,7 +287,7 @@ bool checkRef(Validation& run, const Rule& rule, const JsonTree& value) {
   return run.follow(*rule.subschemas[0], value);
 }
 
-struct Keyword {
+struct KeywordSpec {
   std::string_view name;
   decltype(Rule::check) check;  ///< null if another keyword's check reads it
   unsigned types = kAllTypes;
@@ -295,44 +295,44 @@ struct Keyword {
   int lastDraft = 2020;
 };
 
-constexpr Keyword kValidatedKeywords[] = {{"type", checkType},
-                                          {"enum", checkEnum},
-                                          {"const", checkEnum, kAllTypes, 6},
-                                          {"minimum", checkBound<-1>, kNumber},
-                                          {"maximum", checkBound<1>, kNumber},
-                                          {"exclusiveMinimum", checkBound<-1>, kNumber},
-                                          {"exclusiveMaximum", checkBound<1>, kNumber},
-                                          {"multipleOf", checkMultiple, kNumber},
-                                          {"minLength", checkSize<-1>, kString},
-                                          {"maxLength", checkSize<1>, kString},
-                                          {"pattern", checkPattern, kString},
-                                          {"minItems", checkSize<-1>, kArray},
-                                          {"maxItems", checkSize<1>, kArray},
-                                          {"uniqueItems", checkUnique, kArray},
-                                          {"items", checkItems, kArray},
-                                          {"prefixItems", checkItems, kArray, 2020},
-                                          {"additionalItems", checkItems, kArray, 4, 2019},
-                                          {"contains", checkContains, kArray, 6},
-                                          {"minContains", nullptr, kArray, 2019},
-                                          {"maxContains", nullptr, kArray, 2019},
-                                          {"minProperties", checkSize<-1>, kObject},
-                                          {"maxProperties", checkSize<1>, kObject},
-                                          {"required", checkRequired, kObject},
-                                          {"properties", checkProperties, kObject},
-                                          {"patternProperties", checkPatternProperties, kObject},
-                                          {"additionalProperties", checkOtherProperties, kObject},
-                                          {"propertyNames", checkNames, kObject, 6},
-                                          {"dependencies", checkDependencies, kObject, 4, 7},
-                                          {"dependentRequired", checkDependencies, kObject, 2019},
-                                          {"dependentSchemas", checkDependencies, kObject, 2019},
-                                          {"allOf", checkAll},
-                                          {"anyOf", checkAlternatives<false>},
-                                          {"oneOf", checkAlternatives<true>},
-                                          {"not", checkNot},
-                                          {"if", checkCondition, kAllTypes, 7},
-                                          {"then", nullptr, kAllTypes, 7},
-                                          {"else", nullptr, kAllTypes, 7},
-                                          {"$ref", checkRef}};
+constexpr KeywordSpec kValidatedKeywords[] = {{"type", checkType},
+                                              {"enum", checkEnum},
+                                              {"const", checkEnum, kAllTypes, 6},
+                                              {"minimum", checkBound<-1>, kNumber},
+                                              {"maximum", checkBound<1>, kNumber},
+                                              {"exclusiveMinimum", checkBound<-1>, kNumber},
+                                              {"exclusiveMaximum", checkBound<1>, kNumber},
+                                              {"multipleOf", checkMultiple, kNumber},
+                                              {"minLength", checkSize<-1>, kString},
+                                              {"maxLength", checkSize<1>, kString},
+                                              {"pattern", checkPattern, kString},
+                                              {"minItems", checkSize<-1>, kArray},
+                                              {"maxItems", checkSize<1>, kArray},
+                                              {"uniqueItems", checkUnique, kArray},
+                                              {"items", checkItems, kArray},
+                                              {"prefixItems", checkItems, kArray, 2020},
+                                              {"additionalItems", checkItems, kArray, 4, 2019},
+                                              {"contains", checkContains, kArray, 6},
+                                              {"minContains", nullptr, kArray, 2019},
+                                              {"maxContains", nullptr, kArray, 2019},
+                                              {"minProperties", checkSize<-1>, kObject},
+                                              {"maxProperties", checkSize<1>, kObject},
+                                              {"required", checkRequired, kObject},
+                                              {"properties", checkProperties, kObject},
+                                              {"patternProperties", checkPatternProperties, kObject},
+                                              {"additionalProperties", checkOtherProperties, kObject},
+                                              {"propertyNames", checkNames, kObject, 6},
+                                              {"dependencies", checkDependencies, kObject, 4, 7},
+                                              {"dependentRequired", checkDependencies, kObject, 2019},
+                                              {"dependentSchemas", checkDependencies, kObject, 2019},
+                                              {"allOf", checkAll},
+                                              {"anyOf", checkAlternatives<false>},
+                                              {"oneOf", checkAlternatives<true>},
+                                              {"not", checkNot},
+                                              {"if", checkCondition, kAllTypes, 7},
+                                              {"then", nullptr, kAllTypes, 7},
+                                              {"else", nullptr, kAllTypes, 7},
+                                              {"$ref", checkRef}};
 
 /// Returns 0 for a draft that is not supported.
 int draftNamed(std::string_view url) {
@@ -425,7 +425,7 @@ class CompiledSchema {
     for (const JsonTree& member : schema.items) {
       if (kindOfKeyword(member.key) <= KeywordKind::Definitions) continue;
       const auto* keyword = std::find_if(std::begin(kValidatedKeywords), std::end(kValidatedKeywords),
-                                         [&](const Keyword& known) { return known.name == member.key; });
+                                         [&](const KeywordSpec& known) { return known.name == member.key; });
       if (keyword == std::end(kValidatedKeywords)) return unusable(member, "this keyword is not supported");
       // Refuse a keyword from another draft. This draft says to ignore it, but the schema's author expects an effect.
       if (draft < keyword->firstDraft || draft > keyword->lastDraft ||

@@ -12,7 +12,7 @@
 namespace klamm::serdes {
 namespace {
 
-using Choice = WriterSettings::Choice;
+using SchemaSelection = WriterSettings::SchemaSelection;
 
 constexpr Duration kMissInterval = Millis(10);
 constexpr Duration kInterruptCheck = Millis(20);
@@ -55,7 +55,7 @@ Result<Schema> withImports(const WriterRequest& request, RegistryCall& call) {
   for (const auto& [subject, incomplete] : request.imports) {
     const Schema schema = completed(incomplete);
     Result<RegisteredSchema> found;
-    if (settings.choice == Choice::Register) found = call.add(subject, schema, settings.normalize);
+    if (settings.choice == SchemaSelection::Register) found = call.add(subject, schema, settings.normalize);
     if (found && found->version == 0) found = call.lookUp(subject, schema, settings.normalize);
     if (!found && call.schemaNotFound() && !settings.usesOwnSchema()) found = call.version(subject, kLatestVersion);
     if (!found) return fail(found.error());
@@ -110,7 +110,7 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
   if (settings.usesOwnSchema()) {
     if (!request.schema) return fail(ErrorCode::InvalidClientConfig, "give a schema, or set use.latest.version=true");
     KLAMM_TRY_ASSIGN(const Schema own, withImports(request, call));
-    KLAMM_TRY_ASSIGN(chosen, settings.choice == Choice::Register
+    KLAMM_TRY_ASSIGN(chosen, settings.choice == SchemaSelection::Register
                                  ? call.add(request.subject, own, settings.normalize)
                                  : call.lookUp(request.subject, own, settings.normalize));
     if (!call.rules().areKnown) {  // only the id came back, and the subject may have added rules
@@ -124,7 +124,7 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
     }
   } else {
     KLAMM_TRY_ASSIGN(
-        chosen, settings.choice == Choice::Id
+        chosen, settings.choice == SchemaSelection::Id
                     ? call.byId({settings.id}, request.subject, request.serialized)
                     : call.version(request.subject, kLatestVersion, request.serialized ? "?format=serialized" : ""));
     KLAMM_TRY(refuseRules(chosen, call));
@@ -154,7 +154,7 @@ Result<ResolvedSchema> fetchSchema(const SchemaId& id, std::string_view subject,
 }  // namespace
 
 struct RegistryClient::Lookup {
-  Found result = {};
+  SchemaResult result = {};
   TimePoint startedAt = {};
   TimePoint heldUntil = {};  ///< a failure is repeated until then
   bool isMiss = false;
@@ -169,55 +169,56 @@ struct RegistryClient::Query {
   IsInterrupted isInterrupted = {};
 };
 
-Result<std::shared_ptr<RegistryClient>> RegistryClient::create(const Config& config, RegistrySeams seams) {
+Result<std::shared_ptr<RegistryClient>> RegistryClient::create(const Config& config, RegistryEnvironment environment) {
   KLAMM_TRY_ASSIGN(const Config expanded, client::withVariablesExpanded(config));
   auto settings = RegistrySettings::from(expanded);
   if (!settings) return fail(hideExpanded(expanded.properties(), settings.error()));
-  if (seams.http.target<decltype(&sendHttp)>() != nullptr) KLAMM_TRY(loadCurl());
-  return std::make_shared<RegistryClient>(*std::move(settings), std::move(seams));
+  if (environment.http.target<decltype(&sendHttp)>() != nullptr) KLAMM_TRY(loadCurl());
+  return std::make_shared<RegistryClient>(*std::move(settings), std::move(environment));
 }
 
-RegistryClient::RegistryClient(RegistrySettings settings, RegistrySeams seams)
-    : connection_(std::move(settings), std::move(seams)),
+RegistryClient::RegistryClient(RegistrySettings settings, RegistryEnvironment environment)
+    : connection_(std::move(settings), std::move(environment)),
       successes_(connection_.settings().cacheSize),
       failures_(connection_.settings().missCacheSize) {}
 
-RegistryClient::Found RegistryClient::schemaOf(const SchemaId& id, std::string_view subject,
-                                               std::optional<TimePoint> receivedAt, IsInterrupted isInterrupted) {
-  return share({.key = fmt::format("{} {}", id.text(), id.guid ? "" : subject),
-                .writer = nullptr,
-                .id = id,
-                .subject = subject,
-                .receivedAt = receivedAt.value_or(connection_.now()),
-                .isInterrupted = std::move(isInterrupted)});
+RegistryClient::SchemaResult RegistryClient::schemaOf(const SchemaId& id, std::string_view subject,
+                                                      std::optional<TimePoint> receivedAt,
+                                                      IsInterrupted isInterrupted) {
+  return lookUpShared({.key = fmt::format("{} {}", id.text(), id.guid ? "" : subject),
+                       .writer = nullptr,
+                       .id = id,
+                       .subject = subject,
+                       .receivedAt = receivedAt.value_or(connection_.now()),
+                       .isInterrupted = std::move(isInterrupted)});
 }
 
-RegistryClient::Found RegistryClient::writerSchema(const WriterRequest& request) {
-  return share({keyOf(request), &request});
+RegistryClient::SchemaResult RegistryClient::writerSchema(const WriterRequest& request) {
+  return lookUpShared({keyOf(request), &request});
 }
 
-RegistryClient::Found RegistryClient::share(const Query& query) {
+RegistryClient::SchemaResult RegistryClient::lookUpShared(const Query& query) {
   RegistryCall call(connection_, query.isInterrupted);
   TimePoint notBefore;
-  if (const auto known = awaitTurn(query, call.deadline(), notBefore)) {
+  if (const auto known = awaitOrClaim(query, call.deadline(), notBefore)) {
     if (!known->result && !known->isMiss)
       KLAMM_TRY(
           connection_.sleepUntil(std::min(connection_.now() + kFailurePause, call.deadline()), query.isInterrupted));
     return known->result;
   }
-  const auto endTurn = [this](const Query* ended) {
+  const auto releaseClaim = [this](const Query* ended) {
     const MutexLock lock(mutex_);
     running_.erase(ended->key);
     finished_.notifyAll();
   };
-  const std::unique_ptr<const Query, decltype(endTurn)> turn(&query, endTurn);
+  const std::unique_ptr<const Query, decltype(releaseClaim)> claim(&query, releaseClaim);
   KLAMM_TRY(connection_.sleepUntil(notBefore, query.isInterrupted));
 
   Lookup lookup{.startedAt = connection_.now()};
   auto result =
       query.writer != nullptr ? chooseSchema(*query.writer, call) : fetchSchema(query.id, query.subject, call);
   if (!result && result.error().code() == ErrorCode::Wakeup) return fail(result.error());  // not for other threads
-  lookup.result = result ? Found(std::make_shared<ResolvedSchema>(*std::move(result))) : fail(result.error());
+  lookup.result = result ? SchemaResult(std::make_shared<ResolvedSchema>(*std::move(result))) : fail(result.error());
   lookup.isMiss = !result && query.writer == nullptr && result.error().code() == ErrorCode::SerializationFailed;
   if (!lookup.isMiss) {
     // poll() tries each partition, and must not wait for the same slow failure each time.
@@ -225,12 +226,12 @@ RegistryClient::Found RegistryClient::share(const Query& query) {
   } else if (isFarFromAssigned(query, call)) {
     lookup.heldUntil = lookup.startedAt + connection_.settings().missTtl;
   }
-  remember(query, lookup, call.status());
+  cacheResult(query, lookup, call.status());
   return lookup.result;
 }
 
-std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitTurn(const Query& query, TimePoint deadline,
-                                                                        TimePoint& notBefore) {
+std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitOrClaim(const Query& query, TimePoint deadline,
+                                                                           TimePoint& notBefore) {
   const MutexLock lock(mutex_);
   // A subject can change, so a writer takes only a result that arrives while it waits.
   const auto stale = query.writer != nullptr ? successes_.find(query.key) : nullptr;
@@ -259,7 +260,7 @@ std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitTurn(const Qu
   }
 }
 
-void RegistryClient::remember(const Query& query, Lookup lookup, int status) {
+void RegistryClient::cacheResult(const Query& query, Lookup lookup, int status) {
   const auto kept = std::make_shared<const Lookup>(std::move(lookup));
   const MutexLock lock(mutex_);
   (kept->result ? successes_ : failures_).put(query.key, kept);

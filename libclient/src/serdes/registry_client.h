@@ -46,11 +46,12 @@ struct WriterRequest {
 /// Threading: thread-safe.
 class RegistryClient {
  public:
-  using Found = Result<std::shared_ptr<const ResolvedSchema>>;
+  using SchemaResult = Result<std::shared_ptr<const ResolvedSchema>>;
 
   /// Sends nothing. Ignores the keys of Kafka's clients. Fails with InvalidClientConfig.
-  [[nodiscard]] static Result<std::shared_ptr<RegistryClient>> create(const Config& config, RegistrySeams seams = {});
-  RegistryClient(RegistrySettings settings, RegistrySeams seams);
+  [[nodiscard]] static Result<std::shared_ptr<RegistryClient>> create(const Config& config,
+                                                                      RegistryEnvironment environment = {});
+  RegistryClient(RegistrySettings settings, RegistryEnvironment environment);
 
   /// Returns a record's schema, and caches it. Fails with SerializationFailed only if the registry says that there is
   /// no such schema, which we call a miss. No other error means that the record is bad. `subject` is the record's
@@ -63,11 +64,11 @@ class RegistryClient {
   ///
   /// An interrupted call fails with Wakeup within about 20 ms. A thread that was waiting for its result then sends its
   /// own request.
-  [[nodiscard]] Found schemaOf(const SchemaId& id, std::string_view subject = {},
-                               std::optional<TimePoint> receivedAt = {}, IsInterrupted isInterrupted = {});
+  [[nodiscard]] SchemaResult schemaOf(const SchemaId& id, std::string_view subject = {},
+                                      std::optional<TimePoint> receivedAt = {}, IsInterrupted isInterrupted = {});
   /// Registers or finds the schema to write with. Each call asks the registry, so keep the result. Its source is empty
   /// if settings.usesOwnSchema(), unless it needsSource. Refuses a schema with rules.
-  [[nodiscard]] Found writerSchema(const WriterRequest& request);
+  [[nodiscard]] SchemaResult writerSchema(const WriterRequest& request);
   /// Starts requests that bypass the cache: `client.call().resolve(schema)`.
   [[nodiscard]] RegistryCall call() { return RegistryCall(connection_); }
 
@@ -79,11 +80,11 @@ class RegistryClient {
   struct Lookup;
   struct Query;
 
-  Found share(const Query& query);
+  SchemaResult lookUpShared(const Query& query);
   /// Returns a cached result, or waits for that of another thread's request. Returns null if the caller must send the
   /// request itself, though not before `notBefore`.
-  std::shared_ptr<const Lookup> awaitTurn(const Query& query, TimePoint deadline, TimePoint& notBefore);
-  void remember(const Query& query, Lookup lookup, int status);
+  std::shared_ptr<const Lookup> awaitOrClaim(const Query& query, TimePoint deadline, TimePoint& notBefore);
+  void cacheResult(const Query& query, Lookup lookup, int status);
   [[nodiscard]] bool isPastKnownIds(const SchemaId& id) const noexcept;
   bool isFarFromAssigned(const Query& query, RegistryCall& call);
 

@@ -137,8 +137,8 @@ Status RegistryConnection::sleepUntil(TimePoint time, const IsInterrupted& isInt
     if (isInterrupted && isInterrupted()) return fail(ErrorCode::Wakeup);
     const Duration step = std::min<Duration>(time - now(), Millis(20));
     if (step <= Duration::zero()) return {};
-    if (seams_.sleep)
-      seams_.sleep(step);
+    if (environment_.sleep)
+      environment_.sleep(step);
     else
       never.waitUntil(mutex, systemClock().now() + step, [] { return false; });
   }
@@ -155,7 +155,8 @@ Result<std::string> RegistryConnection::token(std::string_view rejected, Millis 
   HttpRequest request = *settings_.tokenRequest;
   request.totalTimeout = timeout;
   request.isInterrupted = isInterrupted;
-  KLAMM_TRY_ASSIGN(const auto issued, security::requestToken(request, settings_.clientSecret, seams_.http, cancelled_));
+  KLAMM_TRY_ASSIGN(const auto issued,
+                   security::requestToken(request, settings_.clientSecret, environment_.http, cancelled_));
   const Duration lifetime = issued.lifetime.value_or(std::chrono::hours(1));
   const MutexLock lock(mutex_);
   token_ = issued.value;
@@ -202,7 +203,7 @@ Status RegistryCall::send(const Request& request) {
   TimePoint next = connection_.now();
   for (std::int64_t retries = 0; outcome_.error.retriable() && retries <= settings.maxRetries && next < deadline_;) {
     KLAMM_TRY(connection_.sleepUntil(next, isInterrupted_));
-    outcome_ = askEachServer(request);
+    outcome_ = tryEachServer(request);
     next = connection_.now() + settings.backoff.after(++retries, systemRandom());
   }
   if (!outcome_.error) return {};
@@ -210,7 +211,7 @@ Status RegistryCall::send(const Request& request) {
   return fail(outcome_.error.code(), fmt::format("cannot {}: {}", request.action, outcome_.error.context()));
 }
 
-RegistryCall::Outcome RegistryCall::askEachServer(const Request& request) {
+RegistryCall::Outcome RegistryCall::tryEachServer(const Request& request) {
   const auto& servers = connection_.settings().servers;
   const std::size_t first = connection_.preferredServer_;
   Outcome failure;
@@ -218,7 +219,8 @@ RegistryCall::Outcome RegistryCall::askEachServer(const Request& request) {
     const std::size_t index = (first + tried) % servers.size();
     const TimePoint now = connection_.now();
     // A silent server must leave time for the others.
-    Outcome outcome = ask(servers[index], request, now + (deadline_ - now) / static_cast<int>(servers.size() - tried));
+    Outcome outcome =
+        tryServer(servers[index], request, now + (deadline_ - now) / static_cast<int>(servers.size() - tried));
     if (!outcome.error || outcome.error.code() == ErrorCode::SerializationFailed) {
       connection_.preferredServer_ = index;
       return outcome;
@@ -228,7 +230,7 @@ RegistryCall::Outcome RegistryCall::askEachServer(const Request& request) {
   return failure;
 }
 
-RegistryCall::Outcome RegistryCall::ask(const HttpRequest& server, const Request& request, TimePoint deadline) {
+RegistryCall::Outcome RegistryCall::tryServer(const HttpRequest& server, const Request& request, TimePoint deadline) {
   const auto timeLeft = [&] { return std::max(Millis(1), std::chrono::ceil<Millis>(deadline - connection_.now())); };
   std::string token;
   for (bool mayRenew = true;; mayRenew = false) {
@@ -244,14 +246,15 @@ RegistryCall::Outcome RegistryCall::ask(const HttpRequest& server, const Request
       http.headers.push_back("Authorization: Bearer " + token);
     }
     http.totalTimeout = timeLeft();
-    const auto response = connection_.seams_.http(http, connection_.cancelled_);
+    const auto response = connection_.environment_.http(http, connection_.cancelled_);
     if (!response) return {transportError(response.error())};
-    if (response->status != 401 || token.empty() || !mayRenew) return judge(request, server.url, *response, token);
+    if (response->status != 401 || token.empty() || !mayRenew)
+      return classifyResponse(request, server.url, *response, token);
   }
 }
 
-RegistryCall::Outcome RegistryCall::judge(const Request& request, const std::string& url, const HttpResponse& response,
-                                          const std::string& token) const {
+RegistryCall::Outcome RegistryCall::classifyResponse(const Request& request, const std::string& url,
+                                                     const HttpResponse& response, const std::string& token) const {
   constexpr std::size_t kMaxDepth = 32;
   const int status = static_cast<int>(response.status);
   const auto json = JsonTree::parse(response.body, kMaxDepth);

@@ -38,7 +38,7 @@ struct DataRules {
 };
 
 /// The clock must outlive the client. Threading: value type.
-struct RegistrySeams {
+struct RegistryEnvironment {
   const Clock* clock = &systemClock();
   HttpSender http = sendHttp;
   std::function<void(Duration)> sleep = {};  ///< replaces the real wait
@@ -47,11 +47,11 @@ struct RegistrySeams {
 /// The state that all calls to one registry share. Threading: thread-safe.
 class RegistryConnection {
  public:
-  RegistryConnection(RegistrySettings settings, RegistrySeams seams)
-      : settings_(std::move(settings)), seams_(std::move(seams)) {}
+  RegistryConnection(RegistrySettings settings, RegistryEnvironment environment)
+      : settings_(std::move(settings)), environment_(std::move(environment)) {}
 
   [[nodiscard]] const RegistrySettings& settings() const noexcept { return settings_; }
-  [[nodiscard]] TimePoint now() const noexcept { return seams_.clock->now(); }
+  [[nodiscard]] TimePoint now() const noexcept { return environment_.clock->now(); }
   /// Fails only if cancelled or interrupted, even if `time` has passed.
   [[nodiscard]] Status sleepUntil(TimePoint time, const IsInterrupted& isInterrupted) const;
   void cancel() noexcept { cancelled_ = true; }
@@ -62,7 +62,7 @@ class RegistryConnection {
   Result<std::string> token(std::string_view rejected, Millis timeout, const IsInterrupted& isInterrupted);
 
   const RegistrySettings settings_;
-  const RegistrySeams seams_;
+  const RegistryEnvironment environment_;
   std::atomic<bool> cancelled_ = false;
   std::atomic<std::size_t> preferredServer_ = 0;
   Mutex mutex_;
@@ -119,10 +119,10 @@ class RegistryCall {
   template <class T, class Parse>
   Result<T> fetch(Request request, const Parse& parse);
   Status send(const Request& request);
-  Outcome askEachServer(const Request& request);
-  Outcome ask(const HttpRequest& server, const Request& request, TimePoint deadline);
-  Outcome judge(const Request& request, const std::string& url, const HttpResponse& response,
-                const std::string& token) const;
+  Outcome tryEachServer(const Request& request);
+  Outcome tryServer(const HttpRequest& server, const Request& request, TimePoint deadline);
+  Outcome classifyResponse(const Request& request, const std::string& url, const HttpResponse& response,
+                           const std::string& token) const;
 
   RegistryConnection& connection_;
   const IsInterrupted isInterrupted_;

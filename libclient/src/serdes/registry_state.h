@@ -23,13 +23,13 @@ T orThrow(Result<T> result, const RegistryCall* call = nullptr) {
 
 /// Threading: immutable.
 struct klamm::detail::RegistryState {
-  /// SchemaRegistry::connect() with seams.
-  static SchemaRegistry connect(const Config& config, serdes::RegistrySeams seams);
+  /// SchemaRegistry::connect() with another clock or HTTP client.
+  static SchemaRegistry connect(const Config& config, serdes::RegistryEnvironment environment);
   static const RegistryState& of(const SchemaRegistry& registry);
 
   /// Calls one method of a new RegistryCall, and throws its error.
   template <class Method, class... Arguments>
-  auto ask(Method method, const Arguments&... arguments) const {
+  auto invoke(Method method, const Arguments&... arguments) const {
     serdes::RegistryCall call = client->call();
     return serdes::orThrow((call.*method)(arguments...), &call);
   }

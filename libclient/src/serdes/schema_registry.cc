@@ -18,10 +18,10 @@ void serdes::throwRegistryError(const Error& error, const RegistryCall* call) {
   throw SchemaRegistryException(error, call->status(), call->errorCode());
 }
 
-SchemaRegistry RegistryState::connect(const Config& config, serdes::RegistrySeams seams) {
+SchemaRegistry RegistryState::connect(const Config& config, serdes::RegistryEnvironment environment) {
   SchemaRegistry registry;
   const Config expanded = serdes::orThrow(client::withVariablesExpanded(config));
-  auto client = serdes::orThrow(serdes::RegistryClient::create(expanded, std::move(seams)));
+  auto client = serdes::orThrow(serdes::RegistryClient::create(expanded, std::move(environment)));
   registry.state_ = std::make_shared<RegistryState>(RegistryState{expanded, std::move(client)});
   return registry;
 }
@@ -31,12 +31,12 @@ const RegistryState& RegistryState::of(const SchemaRegistry& registry) { return 
 SchemaRegistry SchemaRegistry::connect(const Config& config) { return RegistryState::connect(config, {}); }
 
 std::int32_t SchemaRegistry::registerSchema(std::string_view subject, const Schema& schema, bool normalize) const {
-  return state_->ask(&RegistryCall::add, subject, schema, normalize).id;
+  return state_->invoke(&RegistryCall::add, subject, schema, normalize).id;
 }
 
 RegisteredSchema SchemaRegistry::getIdWithResponse(std::string_view subject, const Schema& schema,
                                                    bool normalize) const {
-  return state_->ask(&RegistryCall::lookUp, subject, schema, normalize);
+  return state_->invoke(&RegistryCall::lookUp, subject, schema, normalize);
 }
 
 std::int32_t SchemaRegistry::getId(std::string_view subject, const Schema& schema, bool normalize) const {
@@ -44,27 +44,27 @@ std::int32_t SchemaRegistry::getId(std::string_view subject, const Schema& schem
 }
 
 Schema SchemaRegistry::getSchemaById(std::int32_t id) const {
-  return state_->ask(&RegistryCall::byId, serdes::SchemaId{id}, "", false).schema;
+  return state_->invoke(&RegistryCall::byId, serdes::SchemaId{id}, "", false).schema;
 }
 
 Schema SchemaRegistry::getSchemaByGuid(std::string_view guid) const {
   const serdes::SchemaId id{0, uuidBytes(guid)};
   if (!id.guid) throwError({ErrorCode::IllegalArgument, "a schema's GUID must be a UUID with dashes"});
-  return state_->ask(&RegistryCall::byId, id, "", false).schema;
+  return state_->invoke(&RegistryCall::byId, id, "", false).schema;
 }
 
 RegisteredSchema SchemaRegistry::getSchemaMetadata(std::string_view subject, std::int32_t version) const {
-  return state_->ask(&RegistryCall::version, subject, version, "");
+  return state_->invoke(&RegistryCall::version, subject, version, "");
 }
 
 RegisteredSchema SchemaRegistry::getLatestSchemaMetadata(std::string_view subject) const {
   return getSchemaMetadata(subject, serdes::kLatestVersion);
 }
 
-std::vector<std::string> SchemaRegistry::getAllSubjects() const { return state_->ask(&RegistryCall::subjects); }
+std::vector<std::string> SchemaRegistry::getAllSubjects() const { return state_->invoke(&RegistryCall::subjects); }
 
 std::vector<std::int32_t> SchemaRegistry::getAllVersions(std::string_view subject) const {
-  return state_->ask(&RegistryCall::versions, subject);
+  return state_->invoke(&RegistryCall::versions, subject);
 }
 
 bool SchemaRegistry::testCompatibility(std::string_view subject, const Schema& schema) const {
@@ -73,23 +73,23 @@ bool SchemaRegistry::testCompatibility(std::string_view subject, const Schema& s
 
 std::vector<std::string> SchemaRegistry::testCompatibilityVerbose(std::string_view subject,
                                                                   const Schema& schema) const {
-  return state_->ask(&RegistryCall::incompatibilities, subject, schema, std::nullopt);
+  return state_->invoke(&RegistryCall::incompatibilities, subject, schema, std::nullopt);
 }
 
 std::string SchemaRegistry::getCompatibility(std::string_view subject) const {
-  return state_->ask(&RegistryCall::compatibility, subject);
+  return state_->invoke(&RegistryCall::compatibility, subject);
 }
 
 void SchemaRegistry::updateCompatibility(std::string_view subject, std::string_view level) const {
-  state_->ask(&RegistryCall::setCompatibility, subject, level);
+  state_->invoke(&RegistryCall::setCompatibility, subject, level);
 }
 
 std::vector<std::int32_t> SchemaRegistry::deleteSubject(std::string_view subject, bool permanent) const {
-  return state_->ask(&RegistryCall::remove, subject, std::nullopt, permanent);
+  return state_->invoke(&RegistryCall::remove, subject, std::nullopt, permanent);
 }
 
 void SchemaRegistry::deleteSchemaVersion(std::string_view subject, std::int32_t version, bool permanent) const {
-  state_->ask(&RegistryCall::remove, subject, version, permanent);
+  state_->invoke(&RegistryCall::remove, subject, version, permanent);
 }
 
 void SchemaRegistry::close() const noexcept { state_->client->cancel(); }

@@ -15,7 +15,7 @@
 namespace klamm::serdes {
 namespace {
 
-struct ReferenceWalk {
+struct ReferenceResolver {
   static constexpr int kMaxDepth = 100;
   static constexpr std::size_t kMaxImports = 1000;
   static constexpr std::size_t kMaxBytes = std::size_t{2} << 20U;  // parsing can take 50 times that
@@ -68,12 +68,14 @@ struct ReferenceWalk {
 }  // namespace
 
 Result<SchemaSource> resolveReferences(const Schema& schema, const ReferenceLookUp& lookUp) {
-  ReferenceWalk walk{lookUp, {schema.type, schema.text}};
-  for (const SchemaReference& reference : schema.references) KLAMM_TRY(walk.follow(reference, 1, /*isUnused=*/false));
+  ReferenceResolver resolver{lookUp, {schema.type, schema.text}};
+  for (const SchemaReference& reference : schema.references)
+    KLAMM_TRY(resolver.follow(reference, 1, /*isUnused=*/false));
   if (schema.type != SchemaType::Json) {  // a JSON value has the same bytes with any version
-    for (const SchemaReference& reference : walk.laterVersions) KLAMM_TRY(walk.follow(reference, 1, /*isUnused=*/true));
+    for (const SchemaReference& reference : resolver.laterVersions)
+      KLAMM_TRY(resolver.follow(reference, 1, /*isUnused=*/true));
   }
-  return std::move(walk.source);
+  return std::move(resolver.source);
 }
 
 Result<AvroSchema> parseAvro(const SchemaSource& source, AvroValidation validation) {

@@ -31,11 +31,12 @@ class RegistrySerializer final : public detail::UntypedSerializer {
         keys_(config, SerializationRole::Key, *client_),
         values_(config, SerializationRole::Value, *client_) {}
 
-  void prepare(std::string_view topic, SerializationRole role) override { targetFor(topic, role); }
+  void prepare(std::string_view topic, SerializationRole role) override { writerFor(topic, role); }
 
   void serialize(const SerializationContext& context, const void* value, Bytes& out) override {
-    const Target* target = (context.role == SerializationRole::Key ? keys_ : values_).topics.findPinned(context.topic);
-    const auto owner = target == nullptr ? targetFor(context.topic, context.role) : nullptr;
+    const TopicWriter* target =
+        (context.role == SerializationRole::Key ? keys_ : values_).topics.findPinned(context.topic);
+    const auto owner = target == nullptr ? writerFor(context.topic, context.role) : nullptr;
     if (owner) target = owner.get();
     target->tag.write(context.role, context.headers, out);
     if (target->payload.write) target->payload.write(value, out);
@@ -43,21 +44,21 @@ class RegistrySerializer final : public detail::UntypedSerializer {
 
  private:
   /// How to write to one topic.
-  struct Target {
+  struct TopicWriter {
     SchemaTag tag = {};
     PayloadWriter payload = {};
     Error failure = {};
     std::optional<TimePoint> expiresAt = {};
   };
-  struct Role {
-    Role(const Config& config, SerializationRole role, const RegistryClient& client)
+  struct RoleWriters {
+    RoleWriters(const Config& config, SerializationRole role, const RegistryClient& client)
         : settings(orThrow(WriterSettings::from(config, role))), topics(client.connection().settings().cacheSize) {}
     const WriterSettings settings;
-    HotCache<Target> topics;
+    PinningCache<TopicWriter> topics;
   };
 
-  std::shared_ptr<const Target> targetFor(std::string_view topic, SerializationRole which) {
-    Role& role = which == SerializationRole::Key ? keys_ : values_;
+  std::shared_ptr<const TopicWriter> writerFor(std::string_view topic, SerializationRole which) {
+    RoleWriters& role = which == SerializationRole::Key ? keys_ : values_;
     auto target = role.topics.find(topic);
     if (!target || (target->expiresAt && client_->connection().now() >= *target->expiresAt)) [[unlikely]] {
       target = choose(topic, role.settings);
@@ -67,7 +68,7 @@ class RegistrySerializer final : public detail::UntypedSerializer {
     return target;
   }
 
-  std::shared_ptr<const Target> choose(std::string_view topic, const WriterSettings& settings) {
+  std::shared_ptr<const TopicWriter> choose(std::string_view topic, const WriterSettings& settings) {
     WriterRequest request = format_.request;
     request.settings = settings;
     request.subject = orThrow(settings.subject(topic, format_.recordName));
@@ -75,7 +76,7 @@ class RegistrySerializer final : public detail::UntypedSerializer {
     if (type == SchemaType::Avro && !settings.usesOwnSchema()) request.schema.reset();  // forOther() compares them
     const auto chosen = orThrow(client_->writerSchema(request));
     const RegisteredSchema& registered = chosen->registered;
-    auto target = std::make_shared<Target>();
+    auto target = std::make_shared<TopicWriter>();
     if (settings.latestTtl) target->expiresAt = client_->connection().now() + *settings.latestTtl;
     try {
       if (registered.schema.type != type)
@@ -95,8 +96,8 @@ class RegistrySerializer final : public detail::UntypedSerializer {
 
   const std::shared_ptr<RegistryClient> client_;
   const WriterFormat format_;
-  Role keys_;
-  Role values_;
+  RoleWriters keys_;
+  RoleWriters values_;
 };
 
 /// Prepares a Plan the first time that it sees a schema id in a topic. deserialize() has a short path for the usual
@@ -116,7 +117,7 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
 
   BytesView deserialize(const DeserializationContext& context, BytesView bytes, void* value) override {
     const bool mayHavePlainPrefix = type_ != SchemaType::Protobuf && bytes.size() >= kIdSize && context.headers.empty();
-    const Topic* topic = mayHavePlainPrefix ? topicsOf(context.role).findPinned(context.topic) : nullptr;
+    const TopicPlans* topic = mayHavePlainPrefix ? topicsOf(context.role).findPinned(context.topic) : nullptr;
     const Plan* plan = topic != nullptr ? topic->plans.findPinned(asText(bytes.first(kIdSize))) : nullptr;
     if (plan == nullptr) return readAnyForm(context, bytes, value);
     if (plan->read) plan->read(bytes.subspan(kIdSize), value);
@@ -129,7 +130,7 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     if (!frame) throwError(frame.error());
     auto topic = topicsOf(context.role).find(context.topic);
     if (!topic) [[unlikely]] {
-      topic = std::make_shared<Topic>(cacheSize());
+      topic = std::make_shared<TopicPlans>(cacheSize());
       topicsOf(context.role).put(context.topic, topic, true);
     }
     auto plan = topic->plans.find(asText(frame->idBytes));
@@ -154,13 +155,15 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     Error failure = {};
   };
   /// The plans of one topic. In a registry with contexts, an id may mean another schema in another topic.
-  struct Topic {
-    explicit Topic(std::size_t capacity) : plans(capacity) {}
-    mutable HotCache<Plan> plans;
+  struct TopicPlans {
+    explicit TopicPlans(std::size_t capacity) : plans(capacity) {}
+    mutable PinningCache<Plan> plans;
   };
 
   [[nodiscard]] std::size_t cacheSize() const { return client_->connection().settings().cacheSize; }
-  HotCache<Topic>& topicsOf(SerializationRole role) { return role == SerializationRole::Key ? keys_ : values_; }
+  PinningCache<TopicPlans>& topicsOf(SerializationRole role) {
+    return role == SerializationRole::Key ? keys_ : values_;
+  }
 
   std::shared_ptr<const Plan> planFor(const SchemaId& id, const DeserializationContext& context) {
     const auto writer = orThrow(client_->schemaOf(id, topicSubject(context.topic, context.role), std::nullopt,
@@ -204,8 +207,8 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
   const ExpectedMessage expected_;
   Mutex mutex_;
   LruCache<bool> warned_ KLAMM_GUARDED_BY(mutex_);
-  HotCache<Topic> keys_;
-  HotCache<Topic> values_;
+  PinningCache<TopicPlans> keys_;
+  PinningCache<TopicPlans> values_;
 };
 
 }  // namespace
@@ -236,7 +239,7 @@ std::unique_ptr<detail::UntypedDeserializer> makeDeserializer(
 
 SchemaSource ownSource(const SchemaRegistry& registry, const Schema& schema, SchemaType type) {
   if (schema.type != type) throwError({ErrorCode::IllegalArgument, "the schema " + wrongType(schema.type, type)});
-  return RegistryState::of(registry).ask(&RegistryCall::resolve, schema, "");
+  return RegistryState::of(registry).invoke(&RegistryCall::resolve, schema, "");
 }
 
 }  // namespace klamm::serdes

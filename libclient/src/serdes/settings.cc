@@ -30,7 +30,7 @@ bool startsWithAny(std::string_view text, std::initializer_list<std::string_view
 }
 
 /// Reads the keys of the tables.
-struct Keys {
+struct SettingsReader {
   [[nodiscard]] std::string text(std::string_view name) const {
     auto value = config.find(std::string(kRegistryPrefix).append(name));
     if (!value) value = config.find(name);
@@ -125,7 +125,7 @@ Result<std::string> takeUserInfo(std::string& url, std::string_view key) {
 }
 
 /// Returns "user:password", or an empty string.
-Result<std::string> basicCredentials(const Keys& keys, const std::string& inUrl) {
+Result<std::string> basicCredentials(const SettingsReader& keys, const std::string& inUrl) {
   const std::string source = keys.word("basic.auth.credentials.source");
   const std::string userInfo = keys.text("basic.auth.user.info");
   if (source == "user_info" || !userInfo.empty()) {
@@ -144,7 +144,7 @@ Result<std::string> basicCredentials(const Keys& keys, const std::string& inUrl)
   return *jaas->option("username") + ':' + *jaas->option("password");
 }
 
-Status readOAuth(const Keys& keys, HttpRequest request, RegistrySettings& settings) {
+Status readOAuth(const SettingsReader& keys, HttpRequest request, RegistrySettings& settings) {
   constexpr std::string_view kEndpoint = "bearer.auth.issuer.endpoint.url";
   const std::string source = keys.word("bearer.auth.credentials.source");
   const std::string id = keys.text("bearer.auth.client.id");
@@ -168,7 +168,7 @@ Status readOAuth(const Keys& keys, HttpRequest request, RegistrySettings& settin
   return {};
 }
 
-Status addServer(const Keys& keys, HttpRequest server, RegistrySettings& settings) {
+Status addServer(const SettingsReader& keys, HttpRequest server, RegistrySettings& settings) {
   KLAMM_TRY_ASSIGN(const std::string inUrl, takeUserInfo(server.url, "schema.registry.url"));
   if (server.url.find('?') != std::string::npos) return badSetting("schema.registry.url must not have a query");
   while (server.url.ends_with('/')) server.url.pop_back();
@@ -207,7 +207,7 @@ Result<bool> checkFixedKey(std::string_view name, std::string_view value) {
 
 Result<RegistrySettings> RegistrySettings::from(const Config& config) {
   KLAMM_TRY(checkKeys(config));
-  const Keys keys{config};
+  const SettingsReader keys{config};
   RegistrySettings settings{
       .tokenExpiryBuffer = std::chrono::seconds(keys.number("bearer.auth.cache.expiry.buffer.seconds")),
       .callTimeout = Millis(keys.number("schema.registry.timeout.ms")),
@@ -242,7 +242,7 @@ Result<WriterSettings> WriterSettings::from(const Config& config, SerializationR
     const Status valid = value ? validateValue(key, *value, ErrorCode::InvalidClientConfig) : Status();
     if (!valid) return fail(hideExpanded(config.properties(), valid.error()));
   }
-  const Keys keys{config};
+  const SettingsReader keys{config};
   const std::string part = role == SerializationRole::Key ? "key" : "value";
   KLAMM_TRY_ASSIGN(const int strategy,
                    keys.choice(part + ".subject.name.strategy", "io.confluent.kafka.serializers.subject.",
@@ -262,14 +262,14 @@ Result<WriterSettings> WriterSettings::from(const Config& config, SerializationR
   if (int{usesLatest} + int{settings.id >= 0} + int{keys.flag("auto.register.schemas")} > 1)
     return badSetting("use only one of auto.register.schemas=true, use.latest.version=true and use.schema.id");
   if (usesLatest) {
-    settings.choice = Choice::Latest;
+    settings.choice = SchemaSelection::Latest;
     settings.strict = keys.flag("latest.compatibility.strict");
     if (const auto ttl = keys.number("latest.cache.ttl.sec"); ttl >= 0) settings.latestTtl = std::chrono::seconds(ttl);
   } else if (settings.id >= 0) {
-    settings.choice = Choice::Id;
+    settings.choice = SchemaSelection::Id;
     settings.strict = keys.flag("id.compatibility.strict");
   } else if (keys.word("auto.register.schemas") == "false") {
-    settings.choice = Choice::LookUp;
+    settings.choice = SchemaSelection::LookUp;
   }
   return settings;
 }
