@@ -14,7 +14,7 @@ using namespace klamm;
 
 /// Implements klamm_attempt_t. Threading: one thread at a time.
 struct klamm_attempt : c::Handle<c::HandleKind::Attempt> {
-  OwningProcess home;
+  OwningProcess owningProcess;
   std::unique_ptr<detail::TakenAttempt> taken;
   std::string topic;
   klamm_consumer_record_t row = {};
@@ -26,7 +26,7 @@ using ParallelSettings = detail::ParallelBackend::Options;
 
 template <class T>
 [[nodiscard]] bool isUsableHere(const T* handle) noexcept {
-  return c::isA(handle) && handle->home.isCurrent();
+  return c::isA(handle) && handle->owningProcess.isCurrent();
 }
 
 [[nodiscard]] Error inheritedParallelConsumer() {
@@ -107,7 +107,7 @@ void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>&
 }  // namespace
 
 detail::ParallelBackend& klamm_parallel_consumer::checkedBackend() const {
-  if (!home.isCurrent()) throwError(inheritedParallelConsumer());
+  if (!owningProcess.isCurrent()) throwError(inheritedParallelConsumer());
   return *backend;
 }
 
@@ -216,7 +216,7 @@ int32_t klamm_attempt_finish(klamm_attempt_t* attempt, int32_t verdict, const ch
                 KLAMM_VERDICT_REJECTED == static_cast<int>(detail::Verdict::Rejected) &&
                 KLAMM_VERDICT_POSTPONED == static_cast<int>(detail::Verdict::Postponed));
   return c::guarded(attempt, error, [&]() -> Error {
-    if (!attempt->home.isCurrent()) return inheritedParallelConsumer();
+    if (!attempt->owningProcess.isCurrent()) return inheritedParallelConsumer();
     if (verdict < KLAMM_VERDICT_SUCCEEDED || verdict > KLAMM_VERDICT_POSTPONED)
       return c::illegalArgument("unknown verdict");
     const bool endsRun =

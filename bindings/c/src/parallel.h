@@ -11,7 +11,7 @@
 
 /// Implements klamm_parallel_consumer_t. Threading: any thread.
 struct klamm_parallel_consumer : klamm::c::Handle<klamm::c::HandleKind::ParallelConsumer> {
-  klamm::OwningProcess home;
+  klamm::OwningProcess owningProcess;
   std::unique_ptr<klamm::detail::ParallelBackend> backend;
   klamm::Mutex mutex;
   klamm::Thread poller;  ///< started under the mutex

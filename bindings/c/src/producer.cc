@@ -96,7 +96,7 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
 
 [[nodiscard]] Error checkDeliveryQueue(const klamm_producer_t* producer) {
   if (!producer->queue) return {ErrorCode::IllegalState, "the producer was created without delivery_queue_limit"};
-  if (!producer->home.isCurrent())
+  if (!producer->owningProcess.isCurrent())
     return Error(ErrorCode::IllegalState, "cannot take deliveries in a forked child").asFatal();
   return {};
 }
@@ -155,7 +155,7 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
     if (Error error = checkedHeaders(record, headers)) return error;
     bytes.headers = headers;
   }
-  if (!queue || !home.isCurrent())
+  if (!queue || !owningProcess.isCurrent())
     return detail::sendAs(mode, *backend, bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->reserveSlot()) {
     if (queue->isClosed()) return {ErrorCode::Closed, "cannot send after close()"};
@@ -191,7 +191,7 @@ int32_t klamm_producer_new(const klamm_config_t* config, const klamm_producer_op
 }
 
 void klamm_producer_free(klamm_producer_t* producer) {
-  if (c::isA(producer) && !isDelivering(producer) && producer->home.isCurrent()) delete producer;
+  if (c::isA(producer) && !isDelivering(producer) && producer->owningProcess.isCurrent()) delete producer;
 }
 
 int32_t klamm_producer_send(klamm_producer_t* producer, const klamm_producer_record_t* record, klamm_error_t** error) {
@@ -239,7 +239,8 @@ int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeo
 int32_t klamm_producer_close(klamm_producer_t* producer, int64_t timeout_ms, klamm_error_t** error) {
   return c::guarded(producer, error, [&] {
     Error failure = producer->backend->close(timeoutOrForever(timeout_ms));
-    if (!failure && producer->queue && producer->home.isCurrent()) producer->queue->close();  // after the last delivery
+    if (!failure && producer->queue && producer->owningProcess.isCurrent())
+      producer->queue->close();  // after the last delivery
     return failure;
   });
 }

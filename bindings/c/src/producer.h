@@ -13,7 +13,8 @@
 
 /// Implements klamm_producer_t. Threading: any thread; its members are constant or thread-safe.
 struct klamm_producer : klamm::c::Handle<klamm::c::HandleKind::Producer> {
-  klamm::OwningProcess home;  // a forked child must not touch the queue: a thread of the parent may be waiting on it
+  klamm::OwningProcess
+      owningProcess;  // a forked child must not touch the queue: a thread of the parent may be waiting on it
   klamm_delivery_fn onDelivery = nullptr;
   void* user = nullptr;
   std::unique_ptr<klamm::c::DeliveryQueue> queue = {};

@@ -12,7 +12,7 @@ using namespace klamm;
 
 /// Shared by the handle and the pending calls. Threading: any thread.
 struct c::Completion::Queue {
-  OwningProcess home;  // a forked child shares the descriptor
+  OwningProcess owningProcess;  // a forked child shares the descriptor
   ReadySignal ready;
   Mutex mutex;
   std::list<Result> results KLAMM_GUARDED_BY(mutex);
@@ -70,7 +70,7 @@ int32_t klamm_queue_ready_descriptor(klamm_queue_t* queue, int32_t* descriptor, 
 }
 
 size_t klamm_queue_run(klamm_queue_t* queue) {
-  if (!c::isA(queue) || !queue->shared->home.isCurrent()) return 0;
+  if (!c::isA(queue) || !queue->shared->owningProcess.isCurrent()) return 0;
   const detail::CancellationGuard noCancel;
   const auto shared = queue->shared;  // a callback may free the handle
   std::list<c::Completion::Result> results;

@@ -67,12 +67,12 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   std::optional<faults::Injector> injector;
   std::unique_ptr<faults::HttpEndpoint> endpoint;
 
-  const OwningProcess home = {};
+  const OwningProcess owningProcess = {};
 
   /// Does nothing in a forked child: the broker and its directory belong to the parent.
   static void operator delete(State* state, std::destroying_delete_t) {
     const klamm::detail::CancellationGuard noCancel;
-    if (!state->home.isCurrent()) return;
+    if (!state->owningProcess.isCurrent()) return;
     state->~State();
     ::operator delete(state);
   }

@@ -237,9 +237,9 @@ Error Reconciler::extendRevocation(RevocationToken& out) {
   const bool mayExtend = revocation_ == Revocation::Extensible;
   std::shared_ptr<const void> hold = mayExtend ? extension_.lock() : nullptr;
   if (mayExtend && !hold) {
-    hold.reset(this, [weak = weakShared_, home = OwningProcess()](const void*) {
+    hold.reset(this, [weak = weakShared_, owningProcess = OwningProcess()](const void*) {
       const auto shared = weak.lock();
-      if (!shared || !home.isCurrent()) return;
+      if (!shared || !owningProcess.isCurrent()) return;
       const MutexLock lock(shared->mutex);
       shared->notify();
     });
