@@ -178,6 +178,7 @@ if(KLAMM_BUILD_BROKER)
   target_link_libraries(unit_server PRIVATE klamm_test_certificates)
   target_link_libraries(unit_log PRIVATE klamm_faulty_disk)
   target_link_libraries(unit_node PRIVATE klamm_faulty_disk)
+  target_link_libraries(unit_handlers PRIVATE klamm_node)
 endif()
 
 if(KLAMM_BUILD_SERDES)

@@ -162,9 +162,14 @@ Result<std::unique_ptr<server::Server>> Broker::Components::bind(std::vector<ser
   for (const server::ListenerConfig& listener : listeners) certificates.add(listener.name, listener.tls);
   how.listeners = std::move(listeners);
   if (options.logRequests) how.requests = options.log;
-  how.hook = hook.get();
+  if (hook) {
+    how.servePrivate = [this, &broker](const protocol::RequestFrame& request, server::SendResponse send) {
+      return hook->servePrivate(*broker, request, std::move(send));
+    };
+  }
   how.metrics = options.metrics;
-  auto made = std::make_unique<server::Server>(*transport, table, broker, std::move(how), log);
+  auto made = std::make_unique<server::Server>(*transport, table, server::runHandlersIn(broker, hook.get()),
+                                               std::move(how), log);
   KLAMM_TRY(made->bind());
   return made;
 }

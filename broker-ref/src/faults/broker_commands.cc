@@ -72,7 +72,7 @@ template <class Request>
   if (!response && response.error().retriable())
     return fail(ErrorCode::NetworkException, broker.address.toString() + " does not respond");
   if (!response || response->errorCode == ErrorCode::None) return response;
-  if constexpr (std::is_same_v<Request, Order>) return fail(response->errorCode, response->errorMessage.value_or(""));
+  if constexpr (std::is_same_v<Request, FaultRequest>) return fail(response->errorCode, response->errorMessage);
   return fail(response->errorCode,
               fmt::format("{} failed with {}", Request::kInfo.name, errorName(response->errorCode)));
 }
@@ -123,15 +123,22 @@ template <class Request>
   return false;
 }
 
-/// Returns the node's sumOfLeaderEpochs().
-[[nodiscard]] Result<std::int32_t> sendOrder(FaultTable& faultTable, Slot slot, const Peer& broker, Order order) {
-  order.memberId = std::to_string(systemRandom().next());
-  std::uint64_t key = nameHash(order.memberId);
-  if (std::uint64_t none = 0; !faultTable.orders[slot].compare_exchange_strong(none, key))
+/// Returns false if `entry` holds another value than `expected`.
+template <class T>
+bool replaceIfEqual(std::atomic<T>& entry, std::type_identity_t<T> expected, std::type_identity_t<T> replacement) {
+  return entry.compare_exchange_strong(expected, replacement);
+}
+
+/// Adds a one-time key to the request, and sends it.
+[[nodiscard]] Result<FaultResponse> sendFaultRequest(FaultTable& faultTable, Slot slot, const Peer& broker,
+                                                     FaultRequest request) {
+  request.oneTimeKey = static_cast<std::int64_t>(systemRandom().next() | 1U);  // 0 means that there is no key
+  std::atomic<std::int64_t>& storedKey = faultTable.oneTimeKeys[slot];
+  if (!replaceIfEqual(storedKey, 0, request.oneTimeKey))
     return fail(ErrorCode::NetworkException, fmt::format("node {} is busy with another command", faultTable.ids[slot]));
-  const auto response = sendRequest(broker, order);
-  faultTable.orders[slot].compare_exchange_strong(key, 0);  // the node must ignore an order that arrives late
-  if (response) return response->memberEpoch;
+  auto response = sendRequest(broker, request);
+  replaceIfEqual(storedKey, request.oneTimeKey, 0);  // the node must ignore a request that arrives late
+  if (response) return response;
   return fail(response.error().code(), fmt::format("node {}: {}", faultTable.ids[slot], response.error().context()));
 }
 
@@ -183,25 +190,28 @@ Status tryDropConnections(FaultTable& faultTable, Nodes& nodes, Slot slot, const
   if (!broker && command.node == kAnySlot) return {};
   if (!broker)
     return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", faultTable.ids[slot]));
-  std::uint64_t none = 0;
-  std::uint64_t client = command.clientId.empty() ? kEveryClient : nameHash(command.clientId);
-  if (faultTable.drops[slot].compare_exchange_strong(none, client)) {
+  const std::uint64_t client = command.clientId.empty() ? kEveryClient : nameHash(command.clientId);
+  if (replaceIfEqual(faultTable.drops[slot], 0, client)) {
+    // The node reads the entry when the injector connects. Any response shows that it has done so.
     (void)sendRequest(*broker, protocol::MetadataRequest());
-    if (!faultTable.drops[slot].compare_exchange_strong(client, 0)) return {};  // the node has taken the value
+    const bool wasUnread = replaceIfEqual(faultTable.drops[slot], client, 0);
+    if (!wasUnread) return {};
   }
   return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", faultTable.ids[slot]));
 }
 
-Status tryExpireMembers(FaultTable& faultTable, Nodes& nodes, const Command& command, std::uint64_t commandId,
+Status tryExpireMembers(FaultTable& faultTable, Nodes& nodes, const Command& command, std::int64_t commandId,
                         TimePoint deadline) {
   KLAMM_TRY_ASSIGN(const std::int32_t id, findCoordinator(faultTable, nodes, command, deadline));
   const auto slot = faultTable.slotOf(id);
   const auto broker = slot ? servingBroker(nodes, *slot, deadline) : std::nullopt;
   if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
-  Order order{.groupId = command.group, .memberEpoch = static_cast<std::int32_t>(Task::ExpireMembers)};
-  order.rackId = std::to_string(commandId);
-  if (!command.clientId.empty()) order.instanceId = command.clientId;
-  return sendOrder(faultTable, *slot, *broker, order).map([](std::int32_t) {});
+  const FaultRequest request{.task = Task::ExpireMembers,
+                             .commandId = commandId,
+                             .groupId = command.group,
+                             .memberClientId = command.clientId};
+  KLAMM_TRY(sendFaultRequest(faultTable, *slot, *broker, request));
+  return {};
 }
 
 Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoint deadline) {
@@ -223,11 +233,11 @@ Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoin
   for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const auto broker = servingBroker(nodes, slot, deadline);
     if (!broker) continue;
-    KLAMM_TRY_ASSIGN(const auto sum,
-                     sendOrder(faultTable, slot, *broker, {.memberEpoch = static_cast<std::int32_t>(task)}));
+    KLAMM_TRY_ASSIGN(const FaultResponse response, sendFaultRequest(faultTable, slot, *broker, {.task = task}));
     // Otherwise each of two brokers might leave a partition to the other.
-    if (canElect && std::exchange(previous, sum).value_or(sum) != sum)
+    if (canElect && previous && *previous != response.leaderEpochSum)
       return fail(ErrorCode::LeaderNotAvailable, "the brokers do not agree on the leaders");
+    previous = response.leaderEpochSum;
   }
   return {};
 }

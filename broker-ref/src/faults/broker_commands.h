@@ -1,9 +1,9 @@
 #pragma once
-// Carries out the commands that use the Kafka protocol. Each function makes one attempt, and fails with a
+// Executes the commands that use the Kafka protocol. Each function makes one attempt, and fails with a
 // retriable error if the caller should try again. Requests time out at `deadline`, but each gets at least 100 ms.
 
 #include "faults/command.h"
-#include "faults/fault_request_handler.h"
+#include "faults/fault_request.h"
 #include "faults/nodes.h"
 
 namespace klamm::broker::faults {
@@ -24,7 +24,7 @@ namespace klamm::broker::faults {
 
 /// Makes the coordinator remove the members of `command.group`, or only those with `command.clientId`.
 [[nodiscard]] Status tryExpireMembers(FaultTable& faultTable, Nodes& nodes, const Command& command,
-                                      std::uint64_t commandId, TimePoint deadline);
+                                      std::int64_t commandId, TimePoint deadline);
 
 /// Gives every serving broker one task of `advance`. Succeeds if all are done, and know the same leaders.
 [[nodiscard]] Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoint deadline);

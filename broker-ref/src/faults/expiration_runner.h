@@ -11,7 +11,6 @@
 
 #include "faults/fault_table.h"
 #include "handlers/broker_context.h"
-#include "protocol/13_leave_group.h"
 #include "replica/partition.h"
 #include "share/share_partition_driver.h"
 
@@ -34,9 +33,6 @@ class ExpirationRunner {
   void startChecks(BrokerContext& broker);
   /// Done when the work that startChecks() has found is finished.
   [[nodiscard]] Status finishChecks(BrokerContext& broker) const;
-
-  /// The id of the last `expire-members`, and its members. A retry must spare those that have joined since.
-  std::pair<std::optional<std::string>, protocol::LeaveGroupRequest> lastExpiry;
 
  private:
   /// A share partition's outcomes at the time of the checks. Later ones must not prolong the wait.

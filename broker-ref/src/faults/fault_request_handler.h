@@ -1,20 +1,38 @@
 #pragma once
-// Work that the injector asks a node to do on its loop. See "Orders" in README.md.
+// A node's side of the injector's private API. See "Fault requests" in README.md.
+
+#include <cstdint>
+#include <functional>
+#include <optional>
 
 #include "faults/expiration_runner.h"
-#include "protocol/68_consumer_group_heartbeat.h"
+#include "faults/fault_request.h"
+#include "protocol/13_leave_group.h"
 #include "server/request_hook.h"
 
 namespace klamm::broker::faults {
 
-/// Carries an order. The test kit never sends this request, and its response has room for a message. `memberId` holds
-/// the key to FaultTable::orders, `memberEpoch` the Task, `instanceId` a client id, and `rackId` the same id in all
-/// attempts of a command. The response's `memberEpoch` is the node's sumOfLeaderEpochs().
-using Order = protocol::ConsumerGroupHeartbeatRequest;
-enum class Task : std::int32_t { ExpireMembers, EndTransactions, StartChecks, FinishChecks };
+/// Threading: the loop.
+class FaultRequestHandler {
+ public:
+  FaultRequestHandler(FaultContext node, ExpirationRunner& expiration) : node_(node), expiration_(expiration) {}
 
-/// Carries out an order and returns true. Before any other request, lets the node catch up with `advance`. Threading:
-/// the loop.
-[[nodiscard]] bool serveOrder(const server::Dispatch& dispatch, FaultContext node, ExpirationRunner& expiration);
+  /// Executes the FaultRequest in `frame` if it has the one-time key, and responds with an error otherwise.
+  void serve(BrokerContext& broker, const protocol::RequestFrame& frame, server::SendResponse send);
+
+ private:
+  using Done = std::function<void(const Status&)>;
+
+  /// Returns true if the fault table had this key, and removes it there.
+  [[nodiscard]] bool takeKey(std::int64_t key) const;
+  void execute(BrokerContext& broker, const FaultRequest& request, const Done& done);
+  void expireMembers(BrokerContext& broker, const FaultRequest& request, const Done& done);
+
+  FaultContext node_;
+  ExpirationRunner& expiration_;
+  // The last `expire-members`. A retry must spare the members that have joined since.
+  std::optional<std::int64_t> lastCommandId_;
+  protocol::LeaveGroupRequest lastSelection_;
+};
 
 }  // namespace klamm::broker::faults

@@ -98,8 +98,8 @@ struct FaultTable {
   /// The client whose connections a node must close: its nameHash(), kEveryClient, or 0. The node takes the value when
   /// the injector next connects, so that an idle node need not poll.
   std::array<std::atomic<std::uint64_t>, kSlots> drops = {};
-  /// The nameHash() of the key of the order that a node may carry out, or 0.
-  std::array<std::atomic<std::uint64_t>, kSlots> orders = {};
+  /// The key of the FaultRequest that a node may execute, or 0.
+  std::array<std::atomic<std::int64_t>, kSlots> oneTimeKeys = {};
   TimeAdvances advances = {};
   /// These two are valid only during `advance`. It does not wait for transactions that begin after this wall time.
   std::atomic<std::int64_t> advanceBegan = 0;

@@ -196,7 +196,7 @@ Injector::Output Injector::moveLeader(const Command& command) {
 
 Injector::Output Injector::expireMembers(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  const std::uint64_t id = systemRandom().next();
+  const auto id = static_cast<std::int64_t>(systemRandom().next());
   return retry(command.time, [&] { return noOutput(tryExpireMembers(faultTable_, nodes_, command, id, deadline)); });
 }
 

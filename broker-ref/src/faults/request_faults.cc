@@ -146,6 +146,9 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
   Result<BufferChain> frame_ = BufferChain();
 };
 
+/// Returns false on a controller listener, and after the node has closed.
+[[nodiscard]] bool isOpenBroker(const BrokerContext& context) { return context.retention != nullptr; }
+
 class RequestFaults final : public server::RequestHook {
  public:
   RequestFaults(net::Loop& loop, FaultContext node)
@@ -153,7 +156,7 @@ class RequestFaults final : public server::RequestHook {
   ~RequestFaults() override { dropHeld(); }
 
   bool intercept(const Dispatch& dispatch) override {
-    if (serveOrder(dispatch, {&faultTable_, slot_}, expiration_)) return true;
+    if (isOpenBroker(dispatch.broker)) expiration_.catchUp(dispatch.broker);
     if (dispatch.request.clientId == kInjectorClientId) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
     while (const std::optional<Match> match =
@@ -178,6 +181,11 @@ class RequestFaults final : public server::RequestHook {
     return false;
   }
 
+  bool servePrivate(BrokerContext& broker, const protocol::RequestFrame& request, server::SendResponse send) override {
+    if (!isOpenBroker(broker) || request.header.clientId != kInjectorClientId) return false;
+    faultRequests_.serve(broker, request, std::move(send));
+    return true;
+  }
   void close() override { dropHeld(); }
 
  private:
@@ -319,6 +327,7 @@ class RequestFaults final : public server::RequestHook {
   Slot slot_;
   Journal* journal_;
   ExpirationRunner expiration_{faultTable_};
+  FaultRequestHandler faultRequests_{{.faultTable = &faultTable_, .slot = slot_}, expiration_};
   std::list<Held> held_;
   Timer timer_;
 };

@@ -58,9 +58,7 @@ struct Envelope {
       return;
     }
     const auto target = std::make_shared<Target>(std::move(inner->context), std::move(reply));
-    server::ResponseSlot slot(target);
-    if (const Status served = handler->serve(context.broker, target->client, inner->body, slot); !served)
-      slot.close(served.error());
+    handler->run(context.broker, target->client, inner->body, target);
   }
 };
 

@@ -6,15 +6,15 @@
 
 namespace klamm::broker {
 
-struct BrokerContext;
-
 /// The client of a forwarded request, and the request's handler.
 template <class Request>
 struct Origin {
-  BrokerContext& broker;  ///< the context of the broker that received the request
-  server::RequestContext client;
-  /// Runs the handler in the given context.
-  void (*serve)(BrokerContext&, const server::RequestContext&, Request, controller::Done<typename Request::Response>);
+  using Handler =
+      std::function<void(const server::RequestContext&, Request, controller::Done<typename Request::Response>)>;
+
+  server::RequestContext client = {};
+  Handler serveAsController = {};  ///< runs in the context of this node's controller
+  Handler serveAsBroker = {};      ///< runs in the context of the broker that received the request
 };
 
 /// Has the guarantees of a ControllerClient. Threading: the loop.
@@ -24,6 +24,8 @@ class Forwarder {
 #define KLAMM_CHANGE(method, Api, Change)                                                     \
   virtual void forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request, \
                        controller::Done<protocol::Api##Response> done) = 0;
+#include <functional>
+
 #include "controller/changes.def"
 };
 

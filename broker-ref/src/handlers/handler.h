@@ -152,6 +152,15 @@ void runForwarded(BrokerContext& broker, const server::RequestContext& client, t
   runHandler<H>({broker, target->client}, std::move(message), {server::ResponseSlot(target), client.apiVersion});
 }
 
+/// Returns a function that runs the handler in the context `broker`.
+template <class H, class Request = typename H::Request>
+[[nodiscard]] typename Origin<Request>::Handler handlerIn(BrokerContext& broker) {
+  return [&broker](const server::RequestContext& client, Request message,
+                   controller::Done<typename Request::Response> done) {
+    runForwarded<H>(broker, client, std::move(message), std::move(done));
+  };
+}
+
 /// Runs the handler on the active controller, which may be this node.
 template <class H>
 void forwardToController(const Context& context, typename H::Request message,
@@ -159,8 +168,10 @@ void forwardToController(const Context& context, typename H::Request message,
   BrokerContext& broker = context.broker;
   if (broker.forwarder == nullptr)
     return runForwarded<H>(*broker.controllerContext, context.request, std::move(message), std::move(done));
-  broker.forwarder->forward(Origin<typename H::Request>{broker, context.request, &runForwarded<H>}, std::move(message),
-                            std::move(done));
+  Origin<typename H::Request> origin{.client = context.request,
+                                     .serveAsController = handlerIn<H>(*broker.controllerContext),
+                                     .serveAsBroker = handlerIn<H>(broker)};
+  broker.forwarder->forward(std::move(origin), std::move(message), std::move(done));
 }
 
 /// `encoder`: see Reply. A forwarded handler may define a static forward() for the checks that only a broker can make.

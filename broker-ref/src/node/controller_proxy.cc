@@ -125,7 +125,7 @@ struct ControllerProxy::Call {
 
   void applyHere(controller::QuorumController& local, Request sent, Done respond) const {
     if (!origin) return (local.*change)(std::move(sent), std::move(respond));
-    origin->serve(*origin->broker.controllerContext, origin->client, std::move(sent), std::move(respond));
+    origin->serveAsController(origin->client, std::move(sent), std::move(respond));
   }
 };
 
@@ -188,7 +188,7 @@ void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Req
   const auto onResponse = [this, call](const Result<protocol::EnvelopeResponse>& wrapped) {
     const Origin<Request>& origin = *call->origin;
     if (!wrapped && wrapped.error().code() == ErrorCode::UnsupportedVersion)  // the controller has no Envelope
-      return origin.serve(origin.broker, origin.client, std::move(call->request), std::move(call->done));
+      return origin.serveAsBroker(origin.client, std::move(call->request), std::move(call->done));
     if (!wrapped || wrapped->errorCode == ErrorCode::NotController) return again(call);
     typename Request::Response response;
     const Status read = server::unwrapResponse(origin.client, *wrapped, {&response, &Request::Response::kInfo});
@@ -196,8 +196,8 @@ void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Req
     const bool isUnsupported = wrapped->errorCode == ErrorCode::UnsupportedVersion;
     call->firstRefusal = std::min(call->firstRefusal, loop_.now());
     if (!isUnsupported && loop_.now() < call->firstRefusal + kMaxRefusalTime) return again(call);
-    origin.broker.log.warn("the controller did not accept a forwarded {} request: {}",
-                           protocol::apiInfo(Request::kApiKey).name, read.error().message());
+    log_.warn("the controller did not accept a forwarded {} request: {}", protocol::apiInfo(Request::kApiKey).name,
+              read.error().message());
     // An authorization error concerns this broker, not its client.
     giveUp(call, isUnsupported ? ErrorCode::UnsupportedVersion : ErrorCode::UnknownServerError);
   };

@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "base/lifetime.h"
+#include "base/logging.h"
 #include "controller/quorum_controller.h"
-#include "handlers/broker_context.h"
 #include "handlers/forwarder.h"
 #include "net/loop.h"
 #include "node/controller_channel.h"
@@ -26,8 +26,15 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   /// Returns the latest image that this broker has applied.
   using CurrentImage = std::function<const image::ClusterImage&()>;
   ControllerProxy(controller::QuorumController& local, const raft::RaftDriver& raft, ControllerChannel& channel,
-                  net::Loop& loop, CurrentImage image, std::size_t maxFrame = std::size_t{100} * 1024 * 1024)
-      : local_(local), raft_(raft), channel_(channel), loop_(loop), image_(std::move(image)), maxFrame_(maxFrame) {}
+                  net::Loop& loop, CurrentImage image, std::size_t maxFrame = std::size_t{100} * 1024 * 1024,
+                  Log log = {})
+      : local_(local),
+        raft_(raft),
+        channel_(channel),
+        loop_(loop),
+        image_(std::move(image)),
+        maxFrame_(maxFrame),
+        log_(std::move(log)) {}
 
 #define KLAMM_CHANGE(method, Api, Change)                                                               \
   void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override; \
@@ -71,6 +78,7 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   net::Loop& loop_;
   CurrentImage image_;
   std::size_t maxFrame_;  ///< socket.request.max.bytes, which the controllers are assumed to share
+  Log log_;
   std::deque<Waiting> waiting_;
   Lifetime lifetime_;
 };

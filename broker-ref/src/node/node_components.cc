@@ -240,16 +240,40 @@ void NodeComponents::imageApplied() {
   if (lifecycle) startup->imageApplied(*lifecycle);
 }
 
-void NodeComponents::completeContexts() {
+/// Sets the fields that the broker's context and the controller's have in common.
+std::unique_ptr<BrokerContext> NodeComponents::makeContext(controller::ControllerClient& controllerClient) {
+  BrokerContext common{.nodeId = nodeId,
+                       .clusterId = identity.clusterId,
+                       .config = options.config,
+                       .loop = options.loop,
+                       .clock = options.loop.clock(),
+                       .log = options.log,
+                       .image = controller->image(),
+                       .controller = controllerClient,
+                       .topicCreator = topicCreator,
+                       .logs = *logs,
+                       .replicas = *replicas,
+                       .groups = *groups,
+                       .transactions = transactions->coordinator(),
+                       .transactionGate = transactions->gate(),
+                       .fetches = *fetches,
+                       .slicer = slicer,
+                       .compute = compute(),
+                       .raft = *raft,
+                       .authorizer = authorizer.get(),
+                       .quotas = &quotas};
+  return std::make_unique<BrokerContext>(std::move(common));
+}
+
+void NodeComponents::makeContexts() {
+  controllerContext = makeContext(*controller);
+  controllerContext->quorum = controller.get();
+  context = proxy ? makeContext(*proxy) : makeContext(*controller);
   contextPointer = context.get();
   context->controllerContext = controllerContext.get();
   context->forwarder = proxy.get();
   context->certificates = options.certificates;
   context->ages = options.ages;
-  context->authorizer = controllerContext->authorizer = authorizer.get();
-  context->quotas = controllerContext->quotas = &quotas;
-  quotas.update(context->image->clientQuotas());
-  wireShares();
 }
 
 void NodeComponents::wireShares() {
@@ -270,7 +294,8 @@ void NodeComponents::wireShares() {
                                                                      .createTopics = createTopics,
                                                                      .image = context->image},
                                                   *groups, options.random);
-  context->shares = controllerContext->shares = shares.get();
+  context->shares = shares.get();
+  controllerContext->shares = shares.get();
 }
 
 void NodeComponents::makePeerClients() {
@@ -285,20 +310,23 @@ void NodeComponents::makePeerClients() {
   sharePeers = std::make_unique<PeerClient>(peers);
 }
 
-void NodeComponents::wire() {
+Executor& NodeComponents::compute() const { return options.compute != nullptr ? *options.compute : options.worker; }
+
+void NodeComponents::wireReplicas() {
   ReplicaManager::Options replicaOptions;
   replicaOptions.brokerId = nodeId;
   replicaOptions.log = options.log;
   replicaOptions.slicer = &slicer;
-  Executor& compute = options.compute != nullptr ? *options.compute : options.worker;
-  replicaOptions.compute = &compute;
+  replicaOptions.compute = &compute();
   replicaOptions.checkpointInterval = checkpointIntervalOf(options.config);
   replicas = std::make_unique<ReplicaManager>(replicaOptions, *logs, options.worker, options.loop);
   if (!quorum.isBroker) replicas->startHousekeeping();  // its checkpoint later shows whether metadata was lost
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slicer,
                                            options.random);
-  if (channel) makePeerClients();
+}
+
+void NodeComponents::wireCoordinators() {
   transactions = std::make_unique<TransactionServices>(TransactionServices::Options{.context = contextPointer,
                                                                                     .brokerId = nodeId,
                                                                                     .config = options.config,
@@ -313,52 +341,22 @@ void NodeComponents::wire() {
   groups = std::make_unique<coordinator::GroupCoordinator>(
       nodeId, groupConfig,
       std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kOffsetsTopic), *replicas),
-      options.loop, compute, options.random, options.log);
-  controller::ControllerClient* changes = controller.get();
+      options.loop, compute(), options.random, options.log);
+}
+
+void NodeComponents::wire() {
+  wireReplicas();
+  if (channel) makePeerClients();
+  wireCoordinators();
   if (channel) {
-    proxy = std::make_unique<ControllerProxy>(
-        *controller, *raft, *channel, options.loop, [this]() -> const image::ClusterImage& { return *context->image; },
-        static_cast<std::size_t>(options.config.number("socket.request.max.bytes")));
-    changes = proxy.get();
+    const auto currentImage = [this]() -> const image::ClusterImage& { return *context->image; };
+    const auto maxFrame = static_cast<std::size_t>(options.config.number("socket.request.max.bytes"));
+    proxy = std::make_unique<ControllerProxy>(*controller, *raft, *channel, options.loop, currentImage, maxFrame,
+                                              options.log);
   }
-  context.reset(new BrokerContext{.nodeId = nodeId,
-                                  .clusterId = identity.clusterId,
-                                  .config = options.config,
-                                  .loop = options.loop,
-                                  .clock = options.loop.clock(),
-                                  .log = options.log,
-                                  .image = controller->image(),
-                                  .controller = *changes,
-                                  .topicCreator = topicCreator,
-                                  .logs = *logs,
-                                  .replicas = *replicas,
-                                  .groups = *groups,
-                                  .transactions = transactions->coordinator(),
-                                  .transactionGate = transactions->gate(),
-                                  .fetches = *fetches,
-                                  .slicer = slicer,
-                                  .compute = compute,
-                                  .raft = *raft});
-  controllerContext.reset(new BrokerContext{.nodeId = nodeId,
-                                            .clusterId = identity.clusterId,
-                                            .config = options.config,
-                                            .loop = options.loop,
-                                            .clock = options.loop.clock(),
-                                            .log = options.log,
-                                            .image = context->image,
-                                            .controller = *controller,
-                                            .topicCreator = topicCreator,
-                                            .logs = *logs,
-                                            .replicas = *replicas,
-                                            .groups = *groups,
-                                            .transactions = transactions->coordinator(),
-                                            .transactionGate = transactions->gate(),
-                                            .fetches = *fetches,
-                                            .slicer = slicer,
-                                            .compute = compute,
-                                            .raft = *raft,
-                                            .quorum = controller.get()});
-  completeContexts();
+  makeContexts();
+  quotas.update(context->image->clientQuotas());
+  wireShares();
   publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
   startup = std::make_unique<StartupGate>(StartupGate::Options{.context = *context,
                                                                .controller = *controller,

@@ -106,7 +106,11 @@ struct NodeComponents {
  private:
   [[nodiscard]] Status openMetadata();
   [[nodiscard]] Status openQuorum();
-  void completeContexts();
+  [[nodiscard]] Executor& compute() const;
+  [[nodiscard]] std::unique_ptr<BrokerContext> makeContext(controller::ControllerClient& controllerClient);
+  void makeContexts();
+  void wireReplicas();
+  void wireCoordinators();
   void makePeerClients();
   void wireShares();
   void wirePeers();

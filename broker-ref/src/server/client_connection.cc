@@ -250,7 +250,7 @@ void ClientConnection::serveFrame(net::Connection& connection, const Buffer& fra
     connection.close(request.error());
     return;
   }
-  serveRequest(connection, *std::move(request));
+  serveRequest(connection, *request);
 }
 
 void ClientConnection::enter(net::Connection& connection, Stage stage) {
@@ -288,11 +288,10 @@ void ClientConnection::refuseLater(BufferChain response, Error failure) {
   });
 }
 
-void ClientConnection::serveRequest(net::Connection& connection, protocol::RequestFrame request) {
+void ClientConnection::serveRequest(net::Connection& connection, const protocol::RequestFrame& request) {
   const HandlerEntry* handler = request.api == nullptr ? nullptr : server_->handlers_.find(request.api->key);
   if (handler == nullptr) {
-    connection.close(Error(ErrorCode::UnsupportedVersion,
-                           fmt::format("request with unsupported API key {}", request.header.requestApiKey)));
+    serveWithoutHandler(connection, request);
     return;
   }
   if (!request.api->stableVersions.contains(request.version())) {
@@ -309,14 +308,32 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
   auto target = std::make_shared<Target>(shared_from_this(), server_->transport_.loop(), server_->options_.requests,
                                          contextOf(connection, request));
   const RequestContext& context = target->context();
-  const Dispatch dispatch{.handler = *handler,
-                          .broker = *server_->broker_,
-                          .request = context,
-                          .body = std::move(request.body),
-                          .target = std::move(target)};
-  RequestHook* hook = server_->options_.hook;
-  if (hook == nullptr || !hook->intercept(dispatch)) dispatch.serve(dispatch.target);
+  const std::shared_ptr<FrameTarget> frameTarget = std::move(target);  // keeps `context` alive after the response
+  server_->runHandler_(*handler, context, request.body, frameTarget);
   chargeRequestTime(context);
+}
+
+void ClientConnection::serveWithoutHandler(net::Connection& connection, const protocol::RequestFrame& request) {
+  if (request.isPrivate() && server_->options_.servePrivate) {
+    const auto send = [weak = weak_from_this()](const Result<BufferChain>& frame) {
+      if (const auto self = weak.lock()) self->sendPrivateResponse(frame);
+    };
+    const bool isServed = server_->options_.servePrivate(request, send);
+    if (isServed) return;
+  }
+  connection.close(Error(ErrorCode::UnsupportedVersion,
+                         fmt::format("request with unsupported API key {}", request.header.requestApiKey)));
+}
+
+void ClientConnection::sendPrivateResponse(const Result<BufferChain>& frame) {
+  const auto connection = connection_.lock();
+  if (connection == nullptr) return;
+  if (!frame) {
+    connection->close(frame.error());
+    return;
+  }
+  (void)connection->send(*frame);
+  requestDone();
 }
 
 /// KIP-511: tells a newer client which versions it may use.

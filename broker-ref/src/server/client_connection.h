@@ -65,7 +65,10 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   [[nodiscard]] bool authenticate(net::Connection& connection, const Buffer& frame);
   void refuseLater(BufferChain response, Error failure);
   void enter(net::Connection& connection, Stage stage);
-  void serveRequest(net::Connection& connection, protocol::RequestFrame request);
+  void serveRequest(net::Connection& connection, const protocol::RequestFrame& request);
+  /// Closes the connection, unless the server takes the request as a private one.
+  void serveWithoutHandler(net::Connection& connection, const protocol::RequestFrame& request);
+  void sendPrivateResponse(const Result<BufferChain>& frame);
   void rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request);
   /// Counts a request that no handler sees.
   void countUnhandled(protocol::ApiKey api, ErrorCode error, std::uint64_t responseBytes) const;

@@ -109,6 +109,13 @@ struct HandlerEntry {
   protocol::ApiKey api = {};
   Status (*serve)(BrokerContext& broker, const RequestContext& request, const Buffer& body,
                   ResponseSlot& slot) = nullptr;
+
+  /// Calls `serve`, and closes `target` if that fails.
+  void run(BrokerContext& broker, const RequestContext& request, const Buffer& body,
+           std::shared_ptr<ResponseTarget> target) const {
+    ResponseSlot slot(std::move(target));
+    if (const Status served = serve(broker, request, body, slot); !served) slot.close(served.error());
+  }
 };
 
 /// The served APIs, ordered by key. Defined by the handlers layer (handlers/handlers.def).

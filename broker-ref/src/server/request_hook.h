@@ -1,10 +1,11 @@
 #pragma once
-// Lets fault injection take over a request before its handler runs.
+// The way from a connection to a handler, on which fault injection can take over a request.
 
 #include <functional>
 #include <memory>
 #include <utility>
 
+#include "protocol/frame.h"
 #include "server/handler_table.h"
 #include "server/request_metrics.h"
 
@@ -34,10 +35,12 @@ struct Dispatch {
 
   /// Calls the handler, which responds to `receiver`.
   void serve(std::shared_ptr<ResponseTarget> receiver) const {
-    ResponseSlot slot(std::move(receiver));
-    if (const Status served = handler.serve(broker, request, body, slot); !served) slot.close(served.error());
+    handler.run(broker, request, body, std::move(receiver));
   }
 };
+
+/// Sends an encoded response. An error closes the connection instead. Threading: the loop.
+using SendResponse = std::function<void(const Result<BufferChain>& frame)>;
 
 /// Threading: the loop.
 class RequestHook {
@@ -45,8 +48,18 @@ class RequestHook {
   virtual ~RequestHook() = default;
   /// Returns true if the hook has taken over the request.
   [[nodiscard]] virtual bool intercept(const Dispatch& dispatch) = 0;
+  /// Takes a request with protocol::kPrivateApiKey. Returns false, without calling `send`, if it does not serve it.
+  [[nodiscard]] virtual bool servePrivate(BrokerContext& broker, const protocol::RequestFrame& request,
+                                          SendResponse send) = 0;
   /// Drops the requests that the hook still holds. It calls no handler after this.
   virtual void close() = 0;
 };
+
+/// Runs a request's handler, which responds to `target`. `request` lives as long as `target`. Threading: the loop.
+using RunHandler = std::function<void(const HandlerEntry& handler, const RequestContext& request, const Buffer& body,
+                                      const std::shared_ptr<FrameTarget>& target)>;
+
+/// The result refers to `broker`, which must be set before the first request. `hook` sees each request first.
+[[nodiscard]] RunHandler runHandlersIn(BrokerContext* const& broker, RequestHook* hook = nullptr);
 
 }  // namespace klamm::broker::server

@@ -53,11 +53,10 @@ void ConnectionCounts::leave(const std::string& ip) {
   --total_;
 }
 
-Server::Server(net::Transport& transport, const HandlerTable& handlers, BrokerContext*& broker, Options options,
-               Log log)
+Server::Server(net::Transport& transport, const HandlerTable& handlers, RunHandler runHandler, Options options, Log log)
     : transport_(transport),
       handlers_(handlers),
-      broker_(broker),
+      runHandler_(std::move(runHandler)),
       options_(std::move(options)),
       log_(std::move(log)),
       counts_(options_.counts),

@@ -2,6 +2,7 @@
 // The broker's listeners, connections and connection limits.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -15,6 +16,7 @@
 #include "server/handler_table.h"
 #include "server/line_limiter.h"
 #include "server/listener_config.h"
+#include "server/request_hook.h"
 #include "server/stage.h"
 #include "work/timer.h"
 
@@ -22,8 +24,6 @@ namespace klamm::broker::server {
 
 class ClientConnection;
 class ClientQuotaManager;
-class RequestHook;
-class RequestMetrics;
 
 /// Counts connections and enforces their limits. Uses no sockets. Threading: one thread.
 class ConnectionCounts {
@@ -65,11 +65,12 @@ class Server {
     net::SocketOptions socket = {};
     int backlog = 50;
     Log requests = {};                  ///< one line per request
-    RequestHook* hook = nullptr;        ///< sees each request before its handler
     RequestMetrics* metrics = nullptr;  ///< null: nothing is counted
+    /// See RequestHook::servePrivate(). If this is unset, the private API is unsupported like any unknown one.
+    std::function<bool(const protocol::RequestFrame&, SendResponse)> servePrivate = {};
   };
-  /// Set `broker` before start(). Clients can trigger lines in `log`; see limitLines().
-  Server(net::Transport& transport, const HandlerTable& handlers, BrokerContext*& broker, Options options, Log log);
+  /// Clients can trigger lines in `log`; see limitLines().
+  Server(net::Transport& transport, const HandlerTable& handlers, RunHandler runHandler, Options options, Log log);
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
@@ -118,7 +119,7 @@ class Server {
 
   net::Transport& transport_;
   HandlerTable handlers_;
-  BrokerContext*& broker_;
+  RunHandler runHandler_;
   Options options_;
   Log log_;
   ConnectionCounts counts_;

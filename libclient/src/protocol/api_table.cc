@@ -19,8 +19,11 @@ const ApiInfo* findApi(std::int16_t key) noexcept {
 
 const ApiInfo& apiInfo(ApiKey key) noexcept {
   static constexpr ApiInfo kRetired{.name = "(retired)"};
+  static constexpr ApiInfo kPrivate{
+      .key = kPrivateApiKey, .name = "(private)", .versions = {0, 0}, .stableVersions = {0, 0}};
   const ApiInfo* row = findApi(static_cast<std::int16_t>(key));
-  return row != nullptr ? *row : kRetired;
+  if (row != nullptr) return *row;
+  return key == kPrivateApiKey ? kPrivate : kRetired;
 }
 
 }  // namespace klamm::protocol

@@ -13,6 +13,9 @@ namespace klamm::protocol {
 inline constexpr std::uint8_t kBrokerListener = 1;
 inline constexpr std::uint8_t kControllerListener = 2;
 
+/// The key of the fault injector's requests, far above Kafka's. It has only version 0, and no broker announces it.
+inline constexpr ApiKey kPrivateApiKey{32000};
+
 /// Facts about one API. Threading: constant.
 struct ApiInfo {
   ApiKey key = {};
@@ -49,7 +52,7 @@ struct ApiInfo {
 [[nodiscard]] std::span<const ApiInfo> allApis() noexcept;
 /// Returns the API with this key, or null if Kafka 4.4 has none.
 [[nodiscard]] const ApiInfo* findApi(std::int16_t key) noexcept;
-/// `key` must not be a retired API.
+/// `key` may be kPrivateApiKey, but must not be a retired API.
 [[nodiscard]] const ApiInfo& apiInfo(ApiKey key) noexcept;
 /// Returns every message and stored record type, for tests and tools that work on all of them.
 [[nodiscard]] std::span<const MessageInfo* const> allMessages() noexcept;

@@ -28,7 +28,7 @@ Result<RequestFrame> parseRequest(const Buffer& frame) {
   auto header = decodePrefix<RequestHeader>(frame.slice(0, std::min(frame.size(), kMaxHeaderBytes)), headerVersion);
   if (!header) return fail(ErrorCode::InvalidRequest, header.error().context());
   request.header = std::move(header->message);
-  if (request.api != nullptr) request.body = frame.slice(header->bytesRead);
+  if (request.api != nullptr || request.isPrivate()) request.body = frame.slice(header->bytesRead);
   return request;
 }
 

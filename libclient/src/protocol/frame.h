@@ -21,9 +21,10 @@ namespace klamm::protocol {
 /// A request with a parsed header. Its version may be unsupported; check api->versions.
 struct RequestFrame {
   RequestHeader header = {};
-  const ApiInfo* api = nullptr;  ///< Null for an unknown API key, in which case the body is not set.
+  const ApiInfo* api = nullptr;  ///< Null for a key that Kafka lacks. Of those, only kPrivateApiKey gets a body.
   Buffer body = {};
   [[nodiscard]] std::int16_t version() const noexcept { return header.requestApiVersion; }
+  [[nodiscard]] bool isPrivate() const noexcept { return ApiKey{header.requestApiKey} == kPrivateApiKey; }
 };
 
 struct ResponseFrame {

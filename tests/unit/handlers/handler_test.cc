@@ -3,8 +3,12 @@
 #include <gtest/gtest.h>
 
 #include "image/features.h"
+#include "node/node.h"
 #include "protocol/12_heartbeat.h"
 #include "server/api_versions.h"
+#include "support/fakes/inline_executor.h"
+#include "support/fakes/memory_disk.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -55,8 +59,7 @@ class HandlerTest : public testing::Test {
   Status run(const Buffer& body) {
     request_.apiVersion = 3;
     server::ResponseSlot slot(target_);
-    // The handlers of this test do not look at the broker.
-    return serve<H>(*reinterpret_cast<BrokerContext*>(nothing_), request_, body, slot);
+    return serve<H>(node_->context(), request_, body, slot);
   }
   static Buffer body() {
     protocol::HeartbeatRequest request;
@@ -65,7 +68,13 @@ class HandlerTest : public testing::Test {
   }
   std::shared_ptr<NotedTarget> target_ = std::make_shared<NotedTarget>();
   server::RequestContext request_;
-  alignas(std::max_align_t) std::byte nothing_[8] = {};
+  test::VirtualLoop loop_;
+  test::MemoryDisk disk_;
+  test::LoopExecutor worker_{loop_};
+  config::BrokerConfig config_ = config::BrokerConfig::make({{"log.dirs", "/data"}}).value();
+  std::unique_ptr<Random> random_ = seededRandom(1);
+  std::unique_ptr<Node> node_ =
+      Node::start({.config = config_, .disk = disk_, .worker = worker_, .loop = loop_, .random = *random_}).value();
 };
 
 TEST_F(HandlerTest, DecodesAndRespondsInTheRequestsVersion) {
@@ -85,6 +94,13 @@ TEST_F(HandlerTest, RejectsEveryTruncatedBodyWithoutCallingTheHandler) {
     EXPECT_NE(status.error().context().find("Heartbeat"), std::string::npos) << status.error().context();
     EXPECT_EQ(target_->responses_, 0);
   }
+}
+
+TEST_F(HandlerTest, AMalformedBodyClosesTheConnectionWithTheDecodersError) {
+  const server::HandlerEntry* heartbeat = handlerTable().find(protocol::ApiKey::Heartbeat);
+  heartbeat->run(node_->context(), request_, body().slice(0, 1), target_);
+  EXPECT_EQ(target_->closes_, 1);
+  EXPECT_EQ(target_->reason_.code(), ErrorCode::InvalidRequest);
 }
 
 TEST_F(HandlerTest, KeepsAParkedReplyUntilItIsUsed) {

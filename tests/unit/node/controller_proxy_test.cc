@@ -72,11 +72,10 @@ class ControllerProxyTest : public ::testing::Test {
   test::FakeConnection& forwardTo(std::initializer_list<protocol::ApiKey> apis) {
     using Request = protocol::UnregisterBrokerRequest;
     loseLeadership();
-    const auto serve = [](BrokerContext&, const server::RequestContext&, Request,
-                          controller::Done<Request::Response> done) {
+    const auto serve = [](const server::RequestContext&, Request, controller::Done<Request::Response> done) {
       done({.errorCode = ErrorCode::PolicyViolation});
     };
-    proxy_->forward(Origin<Request>{*reinterpret_cast<BrokerContext*>(unusedContext_), client_, serve}, Request(),
+    proxy_->forward(Origin<Request>{.client = client_, .serveAsBroker = serve}, Request(),
                     [this](const Request::Response& response) { result_ = response.errorCode; });
     loop_.runPosted();
     test::FakeConnection& connection = transport_.last();
@@ -109,7 +108,6 @@ class ControllerProxyTest : public ::testing::Test {
                                  .remote = {"::1", 5000},
                                  .clientId = "shop",
                                  .api = protocol::ApiKey::UnregisterBroker};
-  alignas(BrokerContext) std::byte unusedContext_[sizeof(BrokerContext)] = {};
   std::optional<ErrorCode> result_;
 };
 
@@ -127,11 +125,9 @@ TEST_F(ControllerProxyTest, RetriesAnUncommittedRequestOnTheNextController) {
 
 TEST_F(ControllerProxyTest, RetriesAnElectionWhoseVersionHasErrorsOnlyForPartitions) {
   using Request = protocol::ElectLeadersRequest;
-  auto& context = *reinterpret_cast<BrokerContext*>(unusedContext_);
-  context.controllerContext = &context;  // the proxy passes this one to the handler
   const Origin<Request> origin{
-      context, client_,
-      [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response> done) {
+      .client = client_,
+      .serveAsController = [](const server::RequestContext&, Request, controller::Done<Request::Response> done) {
         Request::Response response;
         response.replicaElectionResults.emplace_back().partitionResult.push_back({0, ErrorCode::NotController});
         done(std::move(response));
@@ -179,8 +175,8 @@ TEST_F(ControllerProxyTest, ANewLeaderAuthorizesNothingBeforeItKnowsTheLatestAcl
   authorizer.load(controller_->image());
   client_.authorizer = &authorizer;
   const Origin<Request> origin{
-      *reinterpret_cast<BrokerContext*>(unusedContext_), client_,
-      [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response>) {
+      .client = client_,
+      .serveAsController = [](const server::RequestContext&, Request, controller::Done<Request::Response>) {
         ADD_FAILURE() << "nothing has committed yet";
       }};
   proxy_->forward(origin, Request(), [](const Request::Response&) {});

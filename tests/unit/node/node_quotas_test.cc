@@ -96,7 +96,7 @@ class NodeQuotas : public NodeRequests {
   klamm::test::FakeTransport transport_{loop_};
   server::Server server_{transport_,
                          handlers::handlerTable(),
-                         context_,
+                         server::runHandlersIn(context_),
                          {.listeners = {{.name = "PLAINTEXT", .hosts = {"host"}}}, .peerListener = "PLAINTEXT"},
                          Log()};
 };

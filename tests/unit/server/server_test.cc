@@ -18,24 +18,25 @@ using protocol::ApiKey;
 std::vector<ResponseSlot> parked;
 int served = 0;
 
-Status park(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot& slot) {
+/// Responds to ApiVersions at once, rejects the body of LeaveGroup, and parks the other requests.
+void runTestHandler(const HandlerEntry& handler, const RequestContext& request, const Buffer&,
+                    const std::shared_ptr<FrameTarget>& target) {
+  ResponseSlot slot(target);
+  if (handler.api == ApiKey::LeaveGroup) {
+    slot.close(Error(ErrorCode::InvalidRequest, "LeaveGroupRequest v0: groupId: byte 4: the frame ends"));
+    return;
+  }
   ++served;
-  parked.push_back(std::move(slot));
-  return {};
-}
-Status respondAtOnce(BrokerContext&, const RequestContext& request, const Buffer&, ResponseSlot& slot) {
-  ++served;
-  slot.respond(protocol::ApiVersionsResponse{}, request.apiVersion);
-  return {};
-}
-Status rejectBody(BrokerContext&, const RequestContext&, const Buffer&, ResponseSlot&) {
-  return fail(ErrorCode::InvalidRequest, "LeaveGroupRequest v0: groupId: byte 4: the frame ends");
+  if (handler.api == ApiKey::ApiVersions)
+    slot.respond(protocol::ApiVersionsResponse{}, request.apiVersion);
+  else
+    parked.push_back(std::move(slot));
 }
 
-constexpr HandlerEntry kProduce{ApiKey::Produce, &park};
-constexpr HandlerEntry kHeartbeat{ApiKey::Heartbeat, &park};
-constexpr HandlerEntry kLeave{ApiKey::LeaveGroup, &rejectBody};
-constexpr HandlerEntry kApiVersions{ApiKey::ApiVersions, &respondAtOnce};
+constexpr HandlerEntry kProduce{ApiKey::Produce};
+constexpr HandlerEntry kHeartbeat{ApiKey::Heartbeat};
+constexpr HandlerEntry kLeave{ApiKey::LeaveGroup};
+constexpr HandlerEntry kApiVersions{ApiKey::ApiVersions};
 constexpr const HandlerEntry* kEntries[] = {&kProduce, &kHeartbeat, &kLeave, &kApiVersions};
 
 class ServerTest : public testing::Test {
@@ -48,7 +49,7 @@ class ServerTest : public testing::Test {
   ~ServerTest() override { parked.clear(); }
   Server& server() {
     if (!server_) {
-      server_ = std::make_unique<Server>(transport_, HandlerTable{kEntries}, context_, options_, log_);
+      server_ = std::make_unique<Server>(transport_, HandlerTable{kEntries}, runTestHandler, options_, log_);
       EXPECT_TRUE(server_->bind());
       EXPECT_TRUE(server_->start());
     }
@@ -102,9 +103,6 @@ class ServerTest : public testing::Test {
   std::vector<std::string> lines_;
   Log all_{[this](LogLevel, std::string_view line) { lines_.emplace_back(line); }};
   Log log_ = limitLines(all_, loop_.clock(), {.perClient = 20, .others = 50});
-  // The handlers in this test never use the broker.
-  alignas(8) std::byte nothing_[8] = {};
-  BrokerContext* context_ = reinterpret_cast<BrokerContext*>(nothing_);
   std::vector<std::shared_ptr<test::AcceptedConnection>> kept_;
   std::unique_ptr<Server> server_;
 };
@@ -118,6 +116,13 @@ TEST_F(ServerTest, ALoginMustEndInTimeHoweverBusyItsConnectionIs) {
   }
   EXPECT_TRUE(connection->isClosed());
   EXPECT_GE(connection->sent.size(), 30U);
+}
+
+TEST_F(ServerTest, ThePrivateApiIsUnsupportedByDefault) {
+  const auto connection = client();
+  connection->receive(frame(protocol::kPrivateApiKey, 0, 1));
+  EXPECT_TRUE(connection->isClosed());
+  EXPECT_TRUE(connection->sent.empty());
 }
 
 TEST_F(ServerTest, ServesTheRequestsOfAConnectionOneByOneInOrder) {
@@ -415,7 +420,7 @@ TEST_F(ServerTest, ClientsBeyondTheTrackingLimitShareOneLogQuota) {
 }
 
 TEST_F(ServerTest, RefusesConnectionsUntilItStarts) {
-  server_ = std::make_unique<Server>(transport_, HandlerTable{kEntries}, context_, options_, log_);
+  server_ = std::make_unique<Server>(transport_, HandlerTable{kEntries}, runTestHandler, options_, log_);
   ASSERT_TRUE(server_->bind());
   const net::Endpoint address = *server_->boundAddress("PLAINTEXT");
   EXPECT_EQ(client(), nullptr);
@@ -434,7 +439,7 @@ TEST_F(ServerTest, ChoosesOnePortForAllAddressesOfAListener) {
 TEST_F(ServerTest, ReportsWhichPortIsInUse) {
   options_.listeners[0].port = 9092;
   transport_.taken.insert("127.0.0.1:9092");
-  Server server(transport_, HandlerTable{kEntries}, context_, options_, log_);
+  Server server(transport_, HandlerTable{kEntries}, runTestHandler, options_, log_);
   const Status bound = server.bind();
   ASSERT_FALSE(bound);
   EXPECT_EQ(bound.error().context(), "cannot listen on 127.0.0.1:9092: Address already in use");

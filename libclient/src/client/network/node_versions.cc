@@ -34,6 +34,7 @@ Result<std::int16_t> NodeVersions::choose(protocol::ApiKey key, std::int16_t low
   const auto name = protocol::apiInfo(key).name;
   const auto at = static_cast<std::size_t>(key);
   const std::optional<Range> range = at < ranges_.size() ? ranges_[at] : std::nullopt;
+  if (!range && key == protocol::kPrivateApiKey) return highest;  // no broker announces it
   if (!range) return fail(needingVersion(fmt::format("the broker does not support {}", name), key, lowest));
   const std::int16_t version = std::min(highest, range->max);
   if (version < std::max(lowest, range->min)) {

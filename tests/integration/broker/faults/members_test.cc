@@ -1,4 +1,5 @@
 // Checks expire-members with raw requests, which never join again by themselves.
+#include "faults/fault_request.h"
 #include "faults/fault_table.h"
 #include "fixture.h"
 #include "protocol/11_join_group.h"
@@ -84,8 +85,11 @@ TEST_F(ExpireMembers, NeedsNoGroupWhileANodeIsDown) {
 TEST_F(ExpireMembers, AClientCannotForgeTheOrder) {
   start(1);
   join("a", "", "instance").get();
-  for (const char* key : {"", "1"})
-    send(node, protocol::ConsumerGroupHeartbeatRequest{"g", key}, std::string(faults::kInjectorClientId)).get();
+  for (const std::int64_t key : {0, 1}) {
+    const faults::FaultRequest forged{.oneTimeKey = key, .task = faults::Task::ExpireMembers, .groupId = "g"};
+    EXPECT_EQ(send(node, forged, std::string(faults::kInjectorClientId)).get().errorCode, ErrorCode::InvalidRequest);
+    EXPECT_TRUE(send(node, forged, "app").isDisconnected());
+  }
   EXPECT_EQ(describe().members.size(), 1U);
 }
 
