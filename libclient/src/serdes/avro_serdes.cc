@@ -73,7 +73,7 @@ std::unique_ptr<UntypedSerializer> untypedAvroSerializer(const SchemaRegistry& r
                                                          const Schema& schema, const Config& overrides) {
   const auto configured =
       serdes::WriterSettings::from(serdes::serializerConfig(registry, overrides), SerializationRole::Value);
-  const bool registers = configured && configured->choice == serdes::WriterSettings::SchemaSelection::Register;
+  const bool registers = configured && configured->choice == serdes::WriterSettings::Choice::Register;
   const AvroSchema own = parseAvroSource(serdes::ownSource(registry, schema, SchemaType::Avro),
                                          registers ? AvroValidation::Strict : AvroValidation::Lenient);
   const WriteValue write = [writer = UntypedAvroWriter(type, own)](const void* value, Bytes& out) {

@@ -12,7 +12,7 @@
 namespace klamm::serdes {
 namespace {
 
-using SchemaSelection = WriterSettings::SchemaSelection;
+using Choice = WriterSettings::Choice;
 
 constexpr Duration kMissInterval = Millis(10);
 constexpr Duration kInterruptCheck = Millis(20);
@@ -55,7 +55,7 @@ Result<Schema> withImports(const WriterRequest& request, RegistryCall& call) {
   for (const auto& [subject, incomplete] : request.imports) {
     const Schema schema = completed(incomplete);
     Result<RegisteredSchema> found;
-    if (settings.choice == SchemaSelection::Register) found = call.add(subject, schema, settings.normalize);
+    if (settings.choice == Choice::Register) found = call.add(subject, schema, settings.normalize);
     if (found && found->version == 0) found = call.lookUp(subject, schema, settings.normalize);
     if (!found && call.schemaNotFound() && !settings.usesOwnSchema()) found = call.version(subject, kLatestVersion);
     if (!found) return fail(found.error());
@@ -110,7 +110,7 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
   if (settings.usesOwnSchema()) {
     if (!request.schema) return fail(ErrorCode::InvalidClientConfig, "give a schema, or set use.latest.version=true");
     KLAMM_TRY_ASSIGN(const Schema own, withImports(request, call));
-    KLAMM_TRY_ASSIGN(chosen, settings.choice == SchemaSelection::Register
+    KLAMM_TRY_ASSIGN(chosen, settings.choice == Choice::Register
                                  ? call.add(request.subject, own, settings.normalize)
                                  : call.lookUp(request.subject, own, settings.normalize));
     if (!call.rules().areKnown) {  // only the id came back, and the subject may have added rules
@@ -124,7 +124,7 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
     }
   } else {
     KLAMM_TRY_ASSIGN(
-        chosen, settings.choice == SchemaSelection::Id
+        chosen, settings.choice == Choice::Id
                     ? call.byId({settings.id}, request.subject, request.serialized)
                     : call.version(request.subject, kLatestVersion, request.serialized ? "?format=serialized" : ""));
     KLAMM_TRY(refuseRules(chosen, call));

@@ -262,14 +262,14 @@ Result<WriterSettings> WriterSettings::from(const Config& config, SerializationR
   if (int{usesLatest} + int{settings.id >= 0} + int{keys.flag("auto.register.schemas")} > 1)
     return badSetting("use only one of auto.register.schemas=true, use.latest.version=true and use.schema.id");
   if (usesLatest) {
-    settings.choice = SchemaSelection::Latest;
+    settings.choice = Choice::Latest;
     settings.strict = keys.flag("latest.compatibility.strict");
     if (const auto ttl = keys.number("latest.cache.ttl.sec"); ttl >= 0) settings.latestTtl = std::chrono::seconds(ttl);
   } else if (settings.id >= 0) {
-    settings.choice = SchemaSelection::Id;
+    settings.choice = Choice::Id;
     settings.strict = keys.flag("id.compatibility.strict");
   } else if (keys.word("auto.register.schemas") == "false") {
-    settings.choice = SchemaSelection::LookUp;
+    settings.choice = Choice::LookUp;
   }
   return settings;
 }

@@ -45,24 +45,22 @@ enum class SubjectStrategy : std::uint8_t { TopicName, RecordName, TopicRecordNa
 
 /// How a writer of keys, or one of values, chooses its schema.
 struct WriterSettings {
-  enum class SchemaSelection : std::uint8_t { Register, LookUp, Latest, Id };
+  enum class Choice : std::uint8_t { Register, LookUp, Latest, Id };
 
   SerializationRole role = SerializationRole::Value;
   SubjectStrategy strategy = SubjectStrategy::TopicName;
   WireForm form = WireForm::Prefix;
-  SchemaSelection choice = SchemaSelection::Register;
-  std::int32_t id = -1;  ///< for SchemaSelection::Id
+  Choice choice = Choice::Register;
+  std::int32_t id = -1;  ///< for Choice::Id
   bool normalize = false;
   bool strict = true;                      ///< latest.compatibility.strict or id.compatibility.strict
-  std::optional<Duration> latestTtl = {};  ///< only for SchemaSelection::Latest
+  std::optional<Duration> latestTtl = {};  ///< only for Choice::Latest
   bool validateJson = false;
 
   [[nodiscard]] static Result<WriterSettings> from(const Config& config, SerializationRole role);
   /// Fails if the strategy needs `recordName` and that is empty.
   [[nodiscard]] Result<std::string> subject(std::string_view topic, std::string_view recordName) const;
-  [[nodiscard]] bool usesOwnSchema() const noexcept {
-    return choice == SchemaSelection::Register || choice == SchemaSelection::LookUp;
-  }
+  [[nodiscard]] bool usesOwnSchema() const noexcept { return choice == Choice::Register || choice == Choice::LookUp; }
 };
 
 }  // namespace klamm::serdes
