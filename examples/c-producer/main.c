@@ -42,11 +42,10 @@ int main(int argc, char** argv) {
     return 2;
   }
   klamm_config_t* config = klamm_config_new();
-  if (klamm_config_set(config, "bootstrap.servers", argv[1], &error) == KLAMM_OK &&
-      klamm_producer_new(config, &options, &producer, &error) == KLAMM_OK &&
-      send_lines(producer, argv[2], &error) == KLAMM_OK) {
-    printf("%d delivered, %d failed\n", counts.delivered, counts.failed);
-  }
+  int32_t code = klamm_config_set(config, "bootstrap.servers", argv[1], &error);
+  if (code == KLAMM_OK) code = klamm_producer_new(config, &options, &producer, &error);
+  if (code == KLAMM_OK) code = send_lines(producer, argv[2], &error);
+  if (code == KLAMM_OK) printf("%d delivered, %d failed\n", counts.delivered, counts.failed);
   const int status = error != NULL || counts.failed != 0;
   if (error != NULL) fprintf(stderr, "%s\n", klamm_error_message(error));
   klamm_error_free(error);

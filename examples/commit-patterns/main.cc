@@ -22,7 +22,9 @@ int processed = 0;
 
 template <class Range>
 void process(const Range& records) {
-  for (const auto& record : records) processed += record.value.has_value();
+  for (const auto& record : records) {
+    if (record.value) ++processed;
+  }
 }
 
 bool isAtEnd(Consumer& consumer) {
@@ -59,27 +61,31 @@ void commitByPartition(Consumer& consumer, const Records& records) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::map<std::string, std::function<void(Consumer&, const Records&)>> ways = {
+  const std::map<std::string, std::function<void(Consumer&, const Records&)>> patterns = {
       {"auto", [](Consumer&, const Records& records) { process(records); }},
       {"sync", commitSync},
       {"async", commitAsync},
       {"partition", commitByPartition}};
-  const std::string how = argc == 4 ? argv[3] : "";
-  if (!ways.contains(how)) {
+  const std::string pattern = argc == 4 ? argv[3] : "";
+  if (!patterns.contains(pattern)) {
     std::fprintf(stderr, "usage: commit-patterns SERVERS TOPIC auto|sync|async|partition\n");
     return 2;
   }
   try {
     Consumer consumer({{"bootstrap.servers", argv[1]},
-                       {"group.id", "commit-" + how},
+                       {"group.id", "commit-" + pattern},
                        {"auto.offset.reset", "earliest"},
-                       {"enable.auto.commit", how == "auto" ? "true" : "false"},
+                       {"enable.auto.commit", pattern == "auto" ? "true" : "false"},
                        {"auto.commit.interval.ms", "1000"}});
     consumer.subscribe({argv[2]});
-    while (!isAtEnd(consumer)) ways.at(how)(consumer, consumer.poll(std::chrono::milliseconds(500)));
-    if (how == "async") consumer.commitSync();
+    const auto& processAndCommit = patterns.at(pattern);
+    while (!isAtEnd(consumer)) {
+      const Records records = consumer.poll(std::chrono::milliseconds(500));
+      processAndCommit(consumer, records);
+    }
+    if (pattern == "async") consumer.commitSync();
     consumer.close();  // commits once more with "auto"
-    std::printf("%s: %d records\n", how.c_str(), processed);
+    std::printf("%s: %d records\n", pattern.c_str(), processed);
     return 0;
   } catch (const klamm::KafkaException& e) {
     std::fprintf(stderr, "%s\n", e.what());

@@ -101,7 +101,8 @@ std::string_view takeRecord(std::string_view& text) {
 std::string readFile(const std::string& path) {
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rb"), std::fclose);
   std::string text;
-  for (char block[65'536]; file && text.size() < kMaxBytes;) {
+  char block[65'536];
+  while (file && text.size() < kMaxBytes) {
     const std::size_t size = std::fread(block, 1, std::min(sizeof block, kMaxBytes - text.size()), file.get());
     if (size == 0) break;
     text.append(block, size);
@@ -117,11 +118,18 @@ Input load(const std::string& path, std::size_t minBytes) {
   Input input{readFile(path)};
   std::string source = input.text.size() == kMaxBytes ? "the start of " + path : path;
   if (input.text.size() < kMaxBytes && input.text.back() != '\n') input.text += '\n';
-  for (std::string_view rest = input.text; !rest.empty(); takeRecord(rest)) ++input.records;
+  std::string_view rest = input.text;
+  while (!rest.empty()) {
+    takeRecord(rest);
+    ++input.records;
+  }
 
   const std::size_t size = input.text.size();
   std::int64_t copies = 1;
-  for (; input.text.size() < minBytes || input.records * copies < 2; ++copies) input.text.append(input.text, 0, size);
+  while (input.text.size() < minBytes || input.records * copies < 2) {
+    input.text.append(input.text, 0, size);
+    ++copies;
+  }
   input.records *= copies;
   if (copies > 1) source = number(copies) + " copies of " + source;
   if (input.text.size() >= 1'000'000) source += " (" + megabytes(input.text.size()) + ")";
@@ -159,9 +167,11 @@ class Sender {
   Clock::duration sendUpTo(std::int64_t end) {
     longestGap_ = {};
     while (next_ < end && !hasFailed_) {
-      producer_.send({.topic = kTopic, .key = next_, .value = takeRecord(rest_)},
+      const std::string_view line = takeRecord(rest_);
+      producer_.send({.topic = kTopic, .key = next_, .value = line},
                      [this](const klamm::RecordMetadata&, const klamm::Error& error) { onAcknowledged(error); });
-      progress("Sending", next_++, total_);
+      progress("Sending", next_, total_);
+      ++next_;
     }
     producer_.flush();
     if (hasFailed_) throw std::runtime_error("cannot send a record: " + firstError_);
@@ -230,14 +240,17 @@ void verify(const std::string& servers, const Input& input) {
   const std::int64_t end = consumer.endOffsets({partition}).at(partition);
   std::string_view rest = input.text;
   std::int64_t received = 0;
-  for (auto deadline = Clock::now() + 30s; consumer.position(partition) < end && caughtSignal == 0;) {
+  auto deadline = Clock::now() + 30s;
+  while (consumer.position(partition) < end && caughtSignal == 0) {
     if (Clock::now() > deadline) throw std::runtime_error("record " + number(received) + " did not arrive within 30 s");
     const std::int64_t before = received;
     for (const auto& record : consumer.poll(100ms)) {
       if (record.key != received)
         throw std::runtime_error("expected record " + number(received) + ", got " + number(record.key.value_or(-1)));
-      if (record.value != takeRecord(rest)) throw std::runtime_error("record " + number(received) + " has changed");
-      progress("Reading", received++, input.records);
+      const std::string_view sent = takeRecord(rest);
+      if (record.value != sent) throw std::runtime_error("record " + number(received) + " has changed");
+      progress("Reading", received, input.records);
+      ++received;
     }
     if (received > before) deadline = Clock::now() + 30s;
   }
@@ -303,7 +316,10 @@ int main(int argc, char** argv) {
     const Input input = argc > 1 ? load(argv[1], 0) : load("ARCHITECTURE.md", kDefaultBytes);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, [](int caught) { caughtSignal = caught; });
     std::signal(SIGPIPE, SIG_IGN);  // a closed pipe must not skip the cleanup either
-    hasConsole ? demoWithConsole(input, std::filesystem::path(argv[0]).replace_filename("klamm")) : demo(input);
+    if (hasConsole)
+      demoWithConsole(input, std::filesystem::path(argv[0]).replace_filename("klamm"));
+    else
+      demo(input);
   } catch (const std::exception& failure) {
     std::fputs(clearLine, stdout);
     std::fflush(stdout);

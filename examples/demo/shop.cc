@@ -62,9 +62,10 @@ class Shop {
   std::string pick(const auto& names) { return names[random_() % names.size()]; }
 
   void placeOrder() {
+    ++lastOrder_;
     const std::string customer = pick(kCustomers);
     send("orders", customer,
-         R"({"id":)" + std::to_string(++lastOrder_) + R"(,"customer":")" + customer + R"(","item":")" + pick(kItems) +
+         R"({"id":)" + std::to_string(lastOrder_) + R"(,"customer":")" + customer + R"(","item":")" + pick(kItems) +
              R"(","quantity":)" + std::to_string(1 + random_() % 5) + "}");
   }
 
@@ -88,7 +89,9 @@ void runShop(const klamm::Config& config, const std::function<void()>& onStarted
              const std::function<bool()>& isStopped) {
   const std::map<std::string, std::string> small{{"retention.bytes", "20000000"}, {"segment.bytes", "5000000"}};
   klamm::Admin(config)
-      .createTopics({{"orders", 3, 3, small}, {"payments", 3, 3, small}, {"page-views", 6, 3, small}})
+      .createTopics({{.name = "orders", .partitions = 3, .replicationFactor = 3, .configs = small},
+                     {.name = "payments", .partitions = 3, .replicationFactor = 3, .configs = small},
+                     {.name = "page-views", .partitions = 6, .replicationFactor = 3, .configs = small}})
       .all.get();
   Shop shop(config);
   onStarted();

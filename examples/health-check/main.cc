@@ -72,10 +72,15 @@ int listenOn(std::uint16_t port) {
   auto* generic = reinterpret_cast<sockaddr*>(&address);
   socklen_t size = sizeof address;
   const int listener = socket(AF_INET, SOCK_STREAM, 0);
+  const auto check = [](int result) {
+    if (result < 0) throw std::system_error(errno, std::generic_category(), "cannot listen");
+  };
+  check(listener);
   const int yes = 1;
-  if (listener < 0 || setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
-      bind(listener, generic, size) != 0 || listen(listener, 16) != 0 || getsockname(listener, generic, &size) != 0)
-    throw std::system_error(errno, std::generic_category(), "cannot listen");
+  check(setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes));
+  check(bind(listener, generic, size));
+  check(listen(listener, 16));
+  check(getsockname(listener, generic, &size));
   std::printf("listening on port %d\n", ntohs(address.sin_port));
   std::fflush(stdout);
   return listener;
@@ -84,7 +89,8 @@ int listenOn(std::uint16_t port) {
 /// Waits briefly for a request, and sends it the result of `respond(request)`.
 void serveOne(int listener, const auto& respond) {
   pollfd waiting = {listener, POLLIN, 0};
-  const int client = poll(&waiting, 1, 100) == 1 ? accept(listener, nullptr, nullptr) : -1;
+  if (poll(&waiting, 1, 100) != 1) return;
+  const int client = accept(listener, nullptr, nullptr);
   if (client < 0) return;
   const timeval timeout = {2, 0};
   for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO}) setsockopt(client, SOL_SOCKET, option, &timeout, sizeof timeout);

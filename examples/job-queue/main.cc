@@ -32,7 +32,7 @@ void startAtEarliest(const klamm::Config& config) {
 /// Waits out an outage or a missing permission. Releasing the job instead would soon use up its five deliveries, and
 /// then those of all other jobs. Returns false for any other error, and if the worker must stop.
 bool store(Producer& producer, const klamm::ProducerRecord<std::string, std::string>& result) {
-  for (; running; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
+  while (running) {
     try {
       producer.send(result).get();
       return true;
@@ -41,6 +41,7 @@ bool store(Producer& producer, const klamm::ProducerRecord<std::string, std::str
       std::fprintf(stderr, "cannot store a result: %s\n", e.what());
       if (!e.error().retriable() && e.error().code() != klamm::ErrorCode::TopicAuthorizationFailed) break;
     }
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
   return false;
 }
@@ -73,8 +74,10 @@ int main(int argc, char** argv) {
     klamm::ShareConsumer<std::string, std::string> consumer(config);
     consumer.subscribe({argv[2]});
     while (running) {
-      for (const auto& job : consumer.poll(std::chrono::milliseconds(200)))
-        consumer.acknowledge(job, run(job, producer, argv[3]));
+      for (const auto& job : consumer.poll(std::chrono::milliseconds(200))) {
+        const AcknowledgeType outcome = run(job, producer, argv[3]);
+        consumer.acknowledge(job, outcome);
+      }
     }
     consumer.close();
     return 0;

@@ -28,7 +28,10 @@ int main(int argc, char** argv) try {
   for (const int signal : {SIGINT, SIGTERM}) std::signal(signal, [](int) { orders.stop(); });
 
   orders.run({topic}, [](const auto& record, klamm::Attempt& attempt) {
-    if (!record.key || !record.value || record.value->cents <= 0) return attempt.reject("not a valid order");
+    if (!record.key || !record.value || record.value->cents <= 0) {
+      attempt.reject("not a valid order");
+      return;
+    }
     if (record.value->cents > 1000 && attempt.number() < 3) throw std::runtime_error("the bank is busy");  // simulated
     std::printf("charged %s %ld cents in attempt %d\n", record.key->c_str(), record.value->cents, attempt.number());
     std::fflush(stdout);

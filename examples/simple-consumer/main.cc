@@ -27,7 +27,8 @@ int main(int argc, char** argv) {
         const std::string_view value = record.value.value_or("(null)");
         std::printf("%.*s\n", static_cast<int>(value.size()), value.data());
         printed[{std::string(record.topic), record.partition}] = {.offset = record.offset + 1};
-        if (++seen == wanted) break;
+        ++seen;
+        if (seen == wanted) break;
       }
       std::fflush(stdout);  // a crash after the commit would lose what is still in the buffer
       // Commit exactly what was printed. The poll may have returned extra records, from several partitions.

@@ -21,8 +21,12 @@ int main(int argc, char** argv) {
     for (std::string line; std::getline(std::cin, line);) {
       producer.send({.topic = argv[2], .value = line},
                     [&delivered, &failed](const klamm::RecordMetadata&, const klamm::Error& error) {
-                      ++(error ? failed : delivered);
-                      if (error) std::fprintf(stderr, "%s\n", error.message().c_str());
+                      if (error) {
+                        ++failed;
+                        std::fprintf(stderr, "%s\n", error.message().c_str());
+                      } else {
+                        ++delivered;
+                      }
                     });
     }
     producer.close();  // waits until each callback has run

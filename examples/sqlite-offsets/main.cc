@@ -81,8 +81,8 @@ class Database {
 class SeekToStored : public klamm::RebalanceListener {
  public:
   SeekToStored(Consumer& consumer, Database& database) : consumer_(consumer), database_(database) {}
-  void onPartitionsRevoked(const klamm::TopicPartitions&) override {
-  }  // every poll's records are stored before the next poll
+  // Nothing is left to save: every poll's records are stored before the next poll.
+  void onPartitionsRevoked(const klamm::TopicPartitions&) override {}
   void onPartitionsAssigned(const klamm::TopicPartitions& partitions) override {
     for (const klamm::TopicPartition& partition : partitions) {
       if (const auto next = database_.nextOffset(partition)) consumer_.seek(partition, *next);

@@ -16,7 +16,8 @@ int main(int argc, char** argv) try {
   std::atomic<long> done = 0;
   pool.run({argv[2]}, [&, wanted = std::stol(argv[3])](const auto&) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));  // your work
-    if (++done == wanted) pool.stop();
+    const long count = ++done;
+    if (count == wanted) pool.stop();
   });
   std::cout << done << " records done\n";
 } catch (const std::exception& error) {
