@@ -69,7 +69,7 @@ def everyday(results):
         yield Comparison(case, "cpu_us", cases.LIBRDKAFKA, case, CPU_SHARE if case.lingers else CPU_SHARE_NO_LINGER)
         yield Comparison(case, "cpu_us", best_peer(results, case, "cpu_us"), case, 1)
     for case in cases.MANY_PARTITIONS:
-        few = next(one for one in cases.RATES if one.rate == case.rate)
+        few = next(other for other in cases.RATES if other.rate == case.rate)
         yield Comparison(case, "cpu_us", cases.OURS, few, MAX_PARTITIONS_COST)
     for case in [*cases.RATES, *cases.NO_LINGER]:
         yield Comparison(case, "p50_us", best_peer(results, case, "p50_us"), case, 1)

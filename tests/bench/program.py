@@ -38,8 +38,8 @@ def positive(kind):
 
 def terminated(number, _frame):
     """Stops all child processes. Ignores further signals, because timeout(1) sends two."""
-    for one in STOP_SIGNALS:
-        signal.signal(one, signal.SIG_IGN)
+    for stop_signal in STOP_SIGNALS:
+        signal.signal(stop_signal, signal.SIG_IGN)
     sys.exit(128 + number)
 
 
@@ -61,9 +61,9 @@ class Parser(argparse.ArgumentParser):
 
     def start(self):
         """Returns the options. From now on a signal ends the program cleanly, unless it is ignored, as by nohup(1)."""
-        for one in STOP_SIGNALS:
-            if signal.getsignal(one) != signal.SIG_IGN:
-                signal.signal(one, terminated)
+        for stop_signal in STOP_SIGNALS:
+            if signal.getsignal(stop_signal) != signal.SIG_IGN:
+                signal.signal(stop_signal, terminated)
         return self.parse_args()
 
 

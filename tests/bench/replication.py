@@ -30,7 +30,7 @@ import machine
 import startup
 from brokers import QUICK_DELETION, Topic, await_served
 from machine import ms_since
-from program import TimeLimitExceeded, Parser, ComparisonTable, progress, time_limit
+from program import ComparisonTable, Parser, TimeLimitExceeded, progress, time_limit
 
 SETTINGS = f"min.insync.replicas=2\n{QUICK_DELETION}\ngroup.initial.rebalance.delay.ms=0\n"
 RECORD_SIZES = (100, 1000)

@@ -136,7 +136,7 @@ def broker_cpu(results):
     """Yields (load, klamm-broker's figure, Apache Kafka's) for the CPU per MB, with the same client on both."""
     on_kafka = dict(zip(cases.LOOPBACK, cases.ON_KAFKA))
     for case in (cases.LARGE, cases.PARTITIONS[2]):
-        ours, kafka = (results.median(one, LIBRDKAFKA, "broker_us_per_mb") for one in (case, on_kafka[case]))
+        ours, kafka = (results.median(measured, LIBRDKAFKA, "broker_us_per_mb") for measured in (case, on_kafka[case]))
         if ours and kafka:
             yield case.title.removeprefix("produce "), ours, kafka
 
@@ -332,7 +332,9 @@ def long_links(results):
 
     titles = ["round trip, partitions", *(f"{case.round_trip} ms, {case.partitions}" for case in cases.LONG_LINKS)]
     every = [cases.LONG_LINKS, *cases.TUNINGS]
-    rows = [row(one, client) for client in cases.NATIVE_CLIENTS for one in every if client in one[0].subjects]
+    rows = [
+        row(selected, client) for client in cases.NATIVE_CLIENTS for selected in every if client in selected[0].subjects
+    ]
     return f"\n{table(titles, rows)}\n"
 
 

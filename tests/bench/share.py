@@ -63,8 +63,8 @@ class Backlog:
 
 
 def goal_rows(samples, slowest_join):
-    def ratio(field, one, other):
-        return statistics.median(a[field] / b[field] for a, b in zip(one, other) if b[field] > 0)
+    def ratio(field, numerators, denominators):
+        return statistics.median(a[field] / b[field] for a, b in zip(numerators, denominators) if b[field] > 0)
 
     ours, java, on_ours, _ = samples
     for title, figure, bound, goal in (

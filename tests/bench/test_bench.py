@@ -145,8 +145,8 @@ class Everyday(WithResults):
         """Replaces Klamm's figure, and returns the verdicts on it."""
         self.reopen()
         self.results.add(case, OURS, {field: ours})
-        comparisons = [one for one in goals.everyday(self.results) if (one.case, one.field) == (case, field)]
-        return [goals.judge(self.results, one)[1] for one in comparisons]
+        comparisons = [goal for goal in goals.everyday(self.results) if (goal.case, goal.field) == (case, field)]
+        return [goals.judge(self.results, goal)[1] for goal in comparisons]
 
     def test_requests_are_compared_with_javas_alone(self):
         case = cases.RATES[0]

@@ -76,7 +76,8 @@ template <class Member>
 void readStrings(const Arguments& arguments, Config config) {
   ThroughputMeter throughput(arguments);
   throughput.run([&] {
-    Member consumer(config.set("group.id", arguments.text("group")));
+    config.set("group.id", arguments.text("group"));
+    Member consumer(config);
     consumer.subscribe({arguments.text("topic")});
     for (;;) {
       std::int64_t records = 0, bytes = 0;
@@ -193,12 +194,16 @@ void sendAndWait(const Arguments& arguments) {
   const std::string value(static_cast<std::size_t>(arguments.numberOr("size", 100)), 'v');
   const TextProducer::Record record{.topic = arguments.text("topic"), .value = value};
   static_cast<void>(producer.send(record).get());  // connects
-  const Clock::time_point start = Clock::now(), end = start + Millis(arguments.numberOr("millis", 3000));
+  const Clock::time_point start = Clock::now();
+  const Clock::time_point end = start + Millis(arguments.numberOr("millis", 3000));
   std::atomic<std::int64_t> sent = 0;
   std::vector<std::thread> threads(static_cast<std::size_t>(arguments.numberOr("threads", 1)));
   for (std::thread& thread : threads) {
     thread = std::thread([&] {
-      for (; Clock::now() < end; ++sent) static_cast<void>(producer.send(record).get());
+      while (Clock::now() < end) {
+        static_cast<void>(producer.send(record).get());
+        ++sent;
+      }
     });
   }
   for (std::thread& thread : threads) thread.join();

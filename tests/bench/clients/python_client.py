@@ -1,8 +1,8 @@
 """Runs one case of python.py, and prints the CPU time of all threads in ns per record.
 
-usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT [off|unsampled|sampled]
+usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT
 
-The last word is for tracing.py. The Avro cases need the variable REGISTRY_URL.
+The Avro cases need the variable REGISTRY_URL.
 """
 import asyncio
 import inspect
@@ -27,7 +27,7 @@ WRITING = {"bootstrap.servers": servers, "enable.idempotence": True}
 READING = {"bootstrap.servers": servers, "group.id": str(uuid.uuid4()), "auto.offset.reset": "earliest"}
 delivered = 0
 
-if case.endswith("avro"):  # tracing.py's Python lacks some of these
+if case.endswith("avro"):
     from confluent_kafka.schema_registry import SchemaRegistryClient, avro
     from confluent_kafka.serialization import SerializationContext
 
@@ -100,13 +100,6 @@ class Klamm:
             while done < count:
                 done += sum(record.value == ORDER for record in consumer.poll(1))
         return done
-
-    def read_traced(self):
-        with klamm.Consumer(READING, [topic]) as consumer:
-            for record in itertools.islice(consumer, count):
-                with klamm.otel.process(record):
-                    len(record.value)
-        return count
 
     async def read_batches_asyncio(self, size=0):
         async with klamm.aio.Consumer(READING, [topic]) as consumer:
@@ -220,17 +213,7 @@ async def parallel_rate():
     return count / (ends[-1] - begin)
 
 
-def start_tracing(is_sampled):
-    from opentelemetry.sdk.trace import TracerProvider, sampling
-
-    from klamm import otel
-
-    otel.instrument(tracer_provider=TracerProvider(sampling.DEFAULT_ON if is_sampled else sampling.DEFAULT_OFF))
-
-
 def measure():
-    if sys.argv[6:] not in ([], ["off"]):
-        start_tracing(sys.argv[6] == "sampled")
     if case == "parallel":
         return asyncio.run(parallel_rate())
     if case == "cluster":  # in seconds of wall time

@@ -127,7 +127,8 @@ void readBatches(const Arguments& arguments, ClientHandle& handle, OnMessage onM
   auto& library = handle.library();
   auto* queue = library.consumerQueue(handle.get());
   throughput.run([&] {
-    for (std::vector<Message*> messages(static_cast<std::size_t>(throughput.blockRecords()));;) {
+    std::vector<Message*> messages(static_cast<std::size_t>(throughput.blockRecords()));
+    for (;;) {
       const auto count = library.consumeBatch(queue, 100, messages.data(), messages.size());
       if (count < 0) handle.fail(library.lastError());
       std::size_t bytes = 0;
@@ -214,10 +215,10 @@ void latency(const Arguments& arguments) {
   });
   const Schedule schedule(static_cast<double>(arguments.number("rate")));
   for (std::int64_t n = 0; n < count + warmup; ++n) {
-    auto& one = pending[static_cast<std::size_t>(n)];
-    one.due = schedule.await(n);
-    one.sent = Clock::now();
-    send(handle, topic, 0, payload.next(), n >= warmup ? &one : nullptr);
+    auto& times = pending[static_cast<std::size_t>(n)];
+    times.due = schedule.await(n);
+    times.sent = Clock::now();
+    send(handle, topic, 0, payload.next(), n >= warmup ? &times : nullptr);
   }
   done = true;
   poller.join();

@@ -53,7 +53,8 @@ public final class BenchClient {
                 continue;
             }
             String[] pair = value.split("=", 2);
-            (List.of("consume", "strings", "share").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
+            Properties settings = List.of("consume", "strings", "share").contains(words[0]) ? CONSUMER : PRODUCER;
+            settings.put(pair[0], pair[1]);
         }
         PRODUCER.put("bootstrap.servers", VALUES.get("bootstrap"));
         CONSUMER.put("bootstrap.servers", VALUES.get("bootstrap"));
@@ -62,7 +63,8 @@ public final class BenchClient {
     private static synchronized void add(long dueAt, long sentAt) {
         long now = System.nanoTime();
         due[counted] = now - dueAt;
-        sent[counted++] = now - sentAt;
+        sent[counted] = now - sentAt;
+        counted++;
     }
 
     private static void print(String otherFigures) {
@@ -83,8 +85,8 @@ public final class BenchClient {
     private static void schedule(int first, int end, int rate, Send send) {
         long step = 1_000_000_000L / rate, start = System.nanoTime() + 20_000_000L;
         for (int n = first; n < end; n++) {
-            long dueAt = start + (n - first) * step, wait;
-            while ((wait = dueAt - System.nanoTime()) > 0) LockSupport.parkNanos(wait);
+            long dueAt = start + (n - first) * step;
+            for (long wait = dueAt - System.nanoTime(); wait > 0; wait = dueAt - System.nanoTime()) LockSupport.parkNanos(wait);
             send.at(n, dueAt);
         }
     }

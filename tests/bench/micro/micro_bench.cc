@@ -45,24 +45,25 @@ std::vector<std::string> lines(std::size_t size, std::size_t count) {
   static constexpr const char* kWords[] = {"timeout", "connection", "refused", "retry",    "user", "session",
                                            "order",   "cache",      "replica", "snapshot", "disk", "request"};
   std::minstd_rand random(7);
-  std::vector<std::string> made;
+  std::vector<std::string> result;
   for (std::size_t n = 0; n < count; ++n) {
     std::string line = R"({"ts":)" + std::to_string(kNow + static_cast<std::int64_t>(n)) + R"(,"msg":")";
     while (line.size() < size)
       line += std::string(kWords[random() % std::size(kWords)]) + "=" + std::to_string(random() % 1000) + " ";
     line.resize(size);
-    made.push_back(std::move(line));
+    result.push_back(std::move(line));
   }
-  return made;
+  return result;
 }
 
-Buffer batchOf(const std::vector<std::string>& values, record::BatchMemory memory = {}, record::Compression how = {}) {
+Buffer batchOf(const std::vector<std::string>& values, record::BatchMemory memory = {},
+               record::Compression compression = {}) {
   record::BatchBuilder builder(std::move(memory));
   for (std::size_t n = 0; builder.sizeInBytes() + values[0].size() + 30 < kBatch; ++n) {
     if (!builder.append(kNow, std::nullopt, bytesOf(values[n % values.size()]))) break;
   }
   record::BatchFields fields;
-  fields.compression = how;
+  fields.compression = compression;
   return builder.close(fields).value();
 }
 
@@ -93,7 +94,8 @@ void encodeRecord(State& state) {
       benchmark::DoNotOptimize(builder.close({}));
       builder = record::BatchBuilder(memory);
     }
-    benchmark::DoNotOptimize(builder.append(kNow, std::nullopt, bytesOf(values[n++ & 63])));
+    benchmark::DoNotOptimize(builder.append(kNow, std::nullopt, bytesOf(values[n & 63])));
+    ++n;
   }
   state.SetItemsProcessed(state.iterations());
 }
@@ -153,7 +155,8 @@ protocol::MetadataResponse metadata(std::int32_t partitions) {
   for (std::int32_t n = 0; n < partitions; ++n) {
     auto& partition = response.topics[0].partitions.emplace_back();
     partition.partitionIndex = n;
-    partition.replicaNodes = partition.isrNodes = {1, 2, 3};
+    partition.replicaNodes = {1, 2, 3};
+    partition.isrNodes = {1, 2, 3};
   }
   return response;
 }
