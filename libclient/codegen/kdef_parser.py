@@ -111,7 +111,7 @@ class Parser:
                 if head is None or head.indent != 0 or head.words[0] != kind:
                     self.fail(head.number if head else line.number, f"expected '{kind}'")
                 self.at += 1
-                self._body(message, head)
+                self._body(message)
             self.file.messages.append(message)
 
     def _record(self, line):
@@ -126,18 +126,17 @@ class Parser:
         message.name = words.pop(0)
         self._message_words(line, words, message)
         self.at += 1
-        self._body(message, line)
+        self._body(message)
         self.file.messages.append(message)
 
-    def _body(self, message, head):
+    def _body(self, message):
         while self.at < len(self.lines) and self.lines[self.at].indent > 0:
             line = self.lines[self.at]
             if line.indent == 1 and line.words[0] == "struct":
                 message.commons.append(self._common(line))
             else:
                 message.fields += self._fields(1)
-        Checks(self, message).run()
-        del head
+        MessageValidator(self, message).run()
 
     def _common(self, line):
         words = line.words[1:]
@@ -183,9 +182,7 @@ class Parser:
             self.fail(line.number, f"'{words[0]}' is no type")
         words.pop(0)
         f = Field(name=name, type=match.group(2), line=line.number, array=bool(match.group(1)), doc=line.doc)
-        if not f.is_struct() or TYPE_NAME.match(f.type):
-            pass
-        else:
+        if f.is_struct() and not TYPE_NAME.match(f.type):
             self.fail(line.number, f"unknown type '{f.type}'")
         if words and VERSIONS.match(words[0]):
             f.versions = self._versions(line, words, name)
@@ -228,7 +225,7 @@ class Parser:
             self.fail(line.number, f"{what}: the last version is before the first")
 
 
-class Checks:
+class MessageValidator:
     """Checks the rules that involve several lines of one message."""
 
     def __init__(self, parser, message):
@@ -255,16 +252,16 @@ class Checks:
             define(common.name, common.line)
             collect(common.fields)
         collect(message.fields)
-        self._list(message.fields, defined)
+        self._check_fields(message.fields, defined)
         for common in message.commons:
-            self._list(common.fields, defined)
-        self._cycles()
+            self._check_fields(common.fields, defined)
+        self._check_cycles()
         for fields in [message.fields] + [s.fields for s in message.structs()]:
             for f in fields:
                 if f.array and f.is_struct():
-                    self._elements_take_bytes(f)
+                    self._check_element_size(f)
 
-    def _elements_take_bytes(self, f):
+    def _check_element_size(self, f):
         """The decoder checks the element count against the remaining bytes, so no element may be empty."""
         inner = next(s.fields for s in self.message.structs() if s.name == f.type)
         for version in range(self.message.versions.first, self.message.versions.last + 1):
@@ -273,7 +270,7 @@ class Checks:
                 if not any(at.within(x.versions) and not at.within(x.tagged) for x in inner):
                     self.fail(f.line, f"an element of '{f.name}' takes no bytes in version {version}")
 
-    def _list(self, fields, defined):
+    def _check_fields(self, fields, defined):
         names, tags = set(), set()
         for f in fields:
             if f.name in names:
@@ -283,11 +280,11 @@ class Checks:
                 if f.tag in tags:
                     self.fail(f.line, f"tag {f.tag} stands twice")
                 tags.add(f.tag)
-            self._one(f, defined)
+            self._check_field(f, defined)
             if f.fields is not None:
-                self._list(f.fields, defined)
+                self._check_fields(f.fields, defined)
 
-    def _one(self, f, defined):
+    def _check_field(self, f, defined):
         if f.is_struct() and f.type not in defined:
             self.fail(f.line, f"unknown type '{f.type}'")
         if f.array and f.type in ("bool", "records", "bytes", "float64", "error"):
@@ -299,9 +296,9 @@ class Checks:
         if not f.tagged.empty() and not Versions(f.tagged.first, f.tagged.first).within(self.message.flexible):
             self.fail(f.line, "tagged in a version that is not flexible")
         if f.default is not None:
-            self._default(f)
+            self._check_default(f)
 
-    def _default(self, f):
+    def _check_default(self, f):
         value = f.default
         if value == "null":
             if f.nullable.empty():
@@ -320,7 +317,7 @@ class Checks:
             if not low <= number <= high:
                 self.fail(f.line, f"default {value} does not fit into {f.type}")
 
-    def _cycles(self):
+    def _check_cycles(self):
         holds = {}
 
         def collect(name, fields):

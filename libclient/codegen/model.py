@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import List, Optional
 
-ENDLESS = 32767
+MAX_VERSION = 32767
 PRIMITIVES = (
     "bool",
     "int8",
@@ -57,7 +57,7 @@ class Versions:
         if text == "none":
             return NONE
         if text.endswith("+"):
-            return Versions(int(text[:-1]), ENDLESS)
+            return Versions(int(text[:-1]), MAX_VERSION)
         first, _, last = text.partition("-")
         versions = Versions(int(first), int(last or first))
         if versions.first > versions.last:
@@ -67,7 +67,7 @@ class Versions:
     def __str__(self):
         if self.empty():
             return "none"
-        if self.last == ENDLESS:
+        if self.last == MAX_VERSION:
             return f"{self.first}+"
         return str(self.first) if self.first == self.last else f"{self.first}-{self.last}"
 
@@ -83,7 +83,7 @@ class Versions:
 
 
 NONE = Versions(0, -1)
-ALL = Versions(0, ENDLESS)
+ALL = Versions(0, MAX_VERSION)
 
 
 @dataclass

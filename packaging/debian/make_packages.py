@@ -113,7 +113,7 @@ def depends_of(stage, work):
     return re.sub(r"(?<=libc6 \(>= 2\.)\d+", lambda minor: str(max(int(minor[0]), 36)), depends)
 
 
-def document(stage, name):
+def add_documents(stage, name):
     """Writes the files that Debian requires in /usr/share/doc."""
     folder = stage / "usr" / "share" / "doc" / name
     folder.mkdir(parents=True)
@@ -149,17 +149,13 @@ def add_service(stage, control, folder):
     shutil.copy(HERE / "conffiles", control / "conffiles")
 
 
-def tidy(stage):
+def set_permissions(stage):
     """Sets the permissions that Debian requires, regardless of the umask."""
     for path in stage.rglob("*"):
         if not path.is_symlink():
-            executable = (
-                path.is_dir()
-                or path.stat().st_mode & 0o100
-                and not path.name.endswith((".so", ".a"))
-                and ".so." not in path.name
-            )
-            path.chmod(0o755 if executable else 0o644)
+            is_library = path.name.endswith((".so", ".a")) or ".so." in path.name
+            is_program = path.stat().st_mode & 0o100 and not is_library
+            path.chmod(0o755 if path.is_dir() or is_program else 0o644)
 
 
 def write_checksums(stage, control):
@@ -189,10 +185,10 @@ def make(name, build, output, work):
         env={**os.environ, "DESTDIR": str(stage)},
     )
     fields = dict(PACKAGES[name])
-    folder = document(stage, name)
+    folder = add_documents(stage, name)
     if name == "libklamm-dev":
         add_development_files(stage, folder)
-    tidy(stage)
+    set_permissions(stage)
     depends = [text for text in (depends_of(stage, work), fields.get("Depends")) if text]
     control = stage / "DEBIAN"
     control.mkdir(0o755)

@@ -76,7 +76,7 @@ def private_symbols(tree, libraries):
     return "".join(f"{name} klamm_bundled_{name}\n" for name in sorted(names))
 
 
-def forget_conda(library):
+def replace_conda_prefix(library):
     """Replaces the environment's path, which conda writes into OpenSSL, with /usr/lib.
 
     OpenSSL then looks for settings and certificates in /usr/lib/ssl, as on Debian. Other systems lack that folder, and
@@ -99,7 +99,7 @@ def bundle(tree, top, extension):
         run(cached(tree, "CMAKE_STRIP"), "--strip-unneeded", "-o", copy, source)  # strip can damage a patched file
         copy.chmod(0o755)
     for copy in copies:
-        forget_conda(copy)
+        replace_conda_prefix(copy)
         run(TOOLS / "patchelf", "--set-soname", copy.name, copy)
     symbols = top.parent / "symbols"
     symbols.write_text(private_symbols(tree, libraries.values()))
