@@ -31,7 +31,7 @@ Result<BytesView> BatchScanner::window(std::uint64_t position, std::size_t atLea
   return BytesView(buffer_).first(buffered_).subspan(skip);
 }
 
-Result<std::optional<BatchScanner::Found>> BatchScanner::next() {
+Result<std::optional<BatchScanner::ScannedBatch>> BatchScanner::next() {
   batch_ = {};
   if (position_ >= end_ || end_ - position_ < BatchHeader::kSize) return std::nullopt;
   KLAMM_TRY_ASSIGN(BytesView head, window(position_, BatchHeader::kSize));
@@ -50,7 +50,7 @@ Result<std::optional<BatchScanner::Found>> BatchScanner::next() {
     batch_ = whole.first(size);
     storedCrc_ = header->crc;
   }
-  const Found found{.header = *header, .position = position_};
+  const ScannedBatch found{.header = *header, .position = position_};
   position_ += size;
   return found;
 }

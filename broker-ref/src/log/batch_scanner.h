@@ -21,10 +21,10 @@ namespace klamm::broker::log {
 class BatchScanner {
  public:
   enum Mode { kHeadersOnly, kWholeBatches };
-  struct Found {
+  struct ScannedBatch {
     record::BatchHeader header = {};
     std::uint64_t position = 0;
-    [[nodiscard]] BatchPlace place() const noexcept { return BatchPlace::of(header, position); }
+    [[nodiscard]] BatchLocation location() const noexcept { return BatchLocation::of(header, position); }
   };
 
   /// Reads `windowBytes` at a time; 0 selects a size that suits the mode.
@@ -32,7 +32,7 @@ class BatchScanner {
                std::size_t windowBytes = 0) noexcept;
 
   /// Returns the next batch, or nullopt at the end or a truncated batch. Fails with CorruptMessage on invalid bytes.
-  [[nodiscard]] Result<std::optional<Found>> next();
+  [[nodiscard]] Result<std::optional<ScannedBatch>> next();
   /// Returns true if the current batch's CRC is correct. Requires kWholeBatches.
   [[nodiscard]] bool crcMatches() const noexcept;
   /// Returns the current batch's bytes, valid until the next call. Requires kWholeBatches.

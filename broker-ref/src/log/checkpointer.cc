@@ -200,27 +200,27 @@ Status Checkpointer::saveNow() {
 }
 
 void Checkpointer::save(Executor& worker, Done done) {
-  struct Saving {
+  struct PendingSave {
     Contents contents;
     Done done;
   };
-  const auto saving = std::make_shared<Saving>(Saving{collect(), std::move(done)});
-  const auto finish = [this, saving](const Status& saved) {
+  const auto pending = std::make_shared<PendingSave>(PendingSave{collect(), std::move(done)});
+  const auto finish = [this, pending](const Status& saved) {
     if (saved)
-      noteSaved(saving->contents);
+      noteSaved(pending->contents);
     else
       log_.warn("{}", saved.error().context());
     for (LogDirectory& directory : directories_.all())
-      directory.checkpointFailure = saving->contents.failures[directory.path];
-    dropHiddenSegments(saving->contents);
-    if (saving->done) saving->done();
+      directory.checkpointFailure = pending->contents.failures[directory.path];
+    dropHiddenSegments(pending->contents);
+    if (pending->done) pending->done();
   };
-  if (saving->contents.files.empty()) {
+  if (pending->contents.files.empty()) {
     finish(Status());
     return;
   }
-  for (const auto& [path, rows] : saving->contents.files) saved_.erase(path);  // unknown until the write completes
-  worker.run([saving, disk = &disk_] { return saving->contents.write(*disk); }, lifetime_.guard(finish));
+  for (const auto& [path, rows] : pending->contents.files) saved_.erase(path);  // unknown until the write completes
+  worker.run([pending, disk = &disk_] { return pending->contents.write(*disk); }, lifetime_.guard(finish));
 }
 
 void Checkpointer::noteSaved(const Contents& contents) {

@@ -41,7 +41,7 @@ Status CleanedWriter::append(BytesView batch, const AbortedTransaction* aborted)
   }
   KLAMM_TRY_ASSIGN(const auto header, record::BatchHeader::parse(batch));
   buffer_.insert(buffer_.end(), batch.begin(), batch.end());
-  places_.push_back(BatchPlace::of(header));
+  locations_.push_back(BatchLocation::of(header));
   nextOffset_ = header.nextOffset();
   if (aborted != nullptr) group_.segments.back()->aborted().add(*aborted);
   return {};
@@ -52,9 +52,9 @@ Result<std::size_t> CleanedWriter::write() {
   if (size == 0) return size;
   const BytesView pieces[] = {buffer_};
   bool isBroken = false;  // any failure ends the pass
-  KLAMM_TRY(group_.segments.back()->append(pieces, places_, isBroken));
+  KLAMM_TRY(group_.segments.back()->append(pieces, locations_, isBroken));
   buffer_.clear();
-  places_.clear();
+  locations_.clear();
   return size;
 }
 

@@ -32,7 +32,7 @@ class CleanedWriter {
   std::uint64_t maxBytes_ = 0;
   std::int64_t nextOffset_;
   std::vector<std::byte> buffer_;
-  std::vector<BatchPlace> places_;  ///< of the batches in buffer_
+  std::vector<BatchLocation> locations_;  ///< of the batches in buffer_
 };
 
 /// Removes the ".cleaned" files that a pass has left. No swap may be under way.

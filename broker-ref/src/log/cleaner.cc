@@ -160,9 +160,9 @@ Status Cleaner::copyBatch(const RecordBatchView& batch) {
   } else if (isUnmapped || !isMarker(header) || (header.count > 0 && transactions_.onMarker(header))) {
     return writer_->append(batch.bytes(), transactions_.abortOf(header));
   }
-  const auto judgeMarker = [&](const record::RecordView&) { return verdictOnDeletion(header); };
+  const auto classifyMarker = [&](const record::RecordView&) { return verdictOnDeletion(header); };
   KLAMM_TRY_ASSIGN(BytesView kept,
-                   header.isControl() ? filter_.filter(batch, deleteHorizon_, judgeMarker) : filterData(batch));
+                   header.isControl() ? filter_.filter(batch, deleteHorizon_, classifyMarker) : filterData(batch));
   if (kept.empty() && isLastOfProducer(header)) kept = filter_.emptied(header);
   // With the last batch, readers reach the next segment, and a gap between segments still means lost records. With an
   // epoch's first batch, a new replica learns the same epoch history.

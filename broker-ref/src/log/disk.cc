@@ -23,14 +23,14 @@ namespace {
 
 /// Returns true for errors that do not indicate a bad device: transient conditions and invalid requests.
 bool isRetriableFailure(int reason) noexcept {
-  for (const int passing : {ENOSPC, EDQUOT, EFBIG, EMFILE, ENFILE, ENOMEM, ENOENT, ENOTDIR, EISDIR, EEXIST, ENOTEMPTY,
-                            EACCES, EPERM, ENAMETOOLONG, EBUSY, EINVAL, EAGAIN})
-    if (reason == passing) return true;
+  for (const int transient : {ENOSPC, EDQUOT, EFBIG, EMFILE, ENFILE, ENOMEM, ENOENT, ENOTDIR, EISDIR, EEXIST, ENOTEMPTY,
+                              EACCES, EPERM, ENAMETOOLONG, EBUSY, EINVAL, EAGAIN})
+    if (reason == transient) return true;
   return false;
 }
 
 /// Reports permanent failures. Threading: any thread. set() waits for running calls to the previous watcher.
-class Watch {
+class FailureReporter {
  public:
   void set(Disk::Watcher watcher) {
     const MutexLock lock(mutex_);
@@ -38,10 +38,10 @@ class Watch {
   }
   /// Builds the error for a failed call on `path`. Notifies the watcher unless it is transient.
   [[nodiscard]] tl::unexpected<Error> failed(const char* what, const std::string& path, int reason,
-                                             bool passes = true) const {
+                                             bool mayBeTransient = true) const {
     Error error(ErrorCode::KafkaStorageError,
                 std::string(what) + " '" + path + "': " + std::error_code(reason, std::generic_category()).message());
-    if (passes && isRetriableFailure(reason)) return tl::unexpected(std::move(error));
+    if (mayBeTransient && isRetriableFailure(reason)) return tl::unexpected(std::move(error));
     const MutexLock lock(mutex_);
     if (watcher_) watcher_(path, error);
     return tl::unexpected(std::move(error));
@@ -59,8 +59,8 @@ class Watch {
 /// Threading: as File.
 class SystemFile final : public File {
  public:
-  SystemFile(std::shared_ptr<const Watch> watch, std::string path, int descriptor, bool syncs)
-      : watch_(std::move(watch)),
+  SystemFile(std::shared_ptr<const FailureReporter> reporter, std::string path, int descriptor, bool syncs)
+      : reporter_(std::move(reporter)),
         path_(std::move(path)),
         handle_(std::make_shared<FileHandle>(descriptor)),
         syncs_(syncs) {}
@@ -71,7 +71,7 @@ class SystemFile final : public File {
       const ssize_t got =
           ::pread(descriptor(), into.data() + done, into.size() - done, static_cast<off_t>(offset + done));
       if (got < 0 && errno == EINTR) continue;
-      if (got < 0) return watch_->failed("cannot read", path_, errno);
+      if (got < 0) return reporter_->failed("cannot read", path_, errno);
       if (got == 0) break;
       done += static_cast<std::size_t>(got);
     }
@@ -90,7 +90,7 @@ class SystemFile final : public File {
       }
       const ssize_t put = ::pwritev(descriptor(), vectors, static_cast<int>(count), static_cast<off_t>(offset));
       if (put < 0 && errno == EINTR) continue;
-      if (put < 0) return watch_->failed("cannot write", path_, errno);
+      if (put < 0) return reporter_->failed("cannot write", path_, errno);
       offset += static_cast<std::uint64_t>(put);
       skip += static_cast<std::size_t>(put);
       while (!pieces.empty() && skip >= pieces.front().size()) {
@@ -103,16 +103,16 @@ class SystemFile final : public File {
 
   Status truncate(std::uint64_t size) override {
     if (::ftruncate(descriptor(), static_cast<off_t>(size)) != 0)
-      return watch_->failed("cannot truncate", path_, errno);
+      return reporter_->failed("cannot truncate", path_, errno);
     return {};
   }
   Result<std::uint64_t> size() const override {
     struct stat info{};
-    if (::fstat(descriptor(), &info) != 0) return watch_->failed("cannot stat", path_, errno);
+    if (::fstat(descriptor(), &info) != 0) return reporter_->failed("cannot stat", path_, errno);
     return static_cast<std::uint64_t>(info.st_size);
   }
   Status sync() override {
-    if (syncs_ && platform::syncData(descriptor()) != 0) return watch_->failed("cannot sync", path_, errno, false);
+    if (syncs_ && platform::syncData(descriptor()) != 0) return reporter_->failed("cannot sync", path_, errno, false);
     return {};
   }
   void reserve(std::uint64_t size) override {
@@ -133,7 +133,7 @@ class SystemFile final : public File {
 
  private:
   [[nodiscard]] int descriptor() const noexcept { return handle_->descriptor(); }
-  std::shared_ptr<const Watch> watch_;
+  std::shared_ptr<const FailureReporter> reporter_;
   std::string path_;
   std::shared_ptr<FileHandle> handle_;
   bool syncs_;
@@ -160,13 +160,13 @@ class SystemDisk final : public Disk {
  public:
   explicit SystemDisk(bool syncs) : syncs_(syncs) {}
 
-  void watch(Watcher watcher) override { watch_->set(std::move(watcher)); }
+  void watch(Watcher watcher) override { reporter_->set(std::move(watcher)); }
 
   Result<std::shared_ptr<File>> open(const std::string& path, OpenMode mode) override {
     const int flags = mode == OpenMode::Read ? O_RDONLY : mode == OpenMode::Write ? O_RDWR : O_RDWR | O_CREAT;
     const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
-    if (descriptor < 0) return watch_->failed("cannot open", path, errno);
-    return std::make_shared<SystemFile>(watch_, path, descriptor, syncs_);
+    if (descriptor < 0) return reporter_->failed("cannot open", path, errno);
+    return std::make_shared<SystemFile>(reporter_, path, descriptor, syncs_);
   }
 
   Status replace(const std::string& path, BytesView content) override {
@@ -189,14 +189,14 @@ class SystemDisk final : public Disk {
     for (const std::string& path : paths) {
       const int descriptor = ::open(path.empty() ? "." : path.c_str(), O_RDONLY | O_CLOEXEC);
       if (descriptor < 0 && errno == ENOENT) continue;
-      if (descriptor < 0) return watch_->failed("cannot open", path, errno);
+      if (descriptor < 0) return reporter_->failed("cannot open", path, errno);
       const FileHandle close(descriptor);
       struct stat info{};
       // file timestamps need not be synced
       const bool isFile = ::fstat(descriptor, &info) == 0 && S_ISREG(info.st_mode);
       if ((isFile ? platform::syncData(descriptor) : platform::syncFile(descriptor)) == 0) continue;
       // Some file systems, such as those that a VM shares with its host, cannot sync a directory.
-      if (isFile || errno != EINVAL) return watch_->failed("cannot sync", path, errno, false);
+      if (isFile || errno != EINVAL) return reporter_->failed("cannot sync", path, errno, false);
     }
     return {};
   }
@@ -204,22 +204,22 @@ class SystemDisk final : public Disk {
   Status rename(const std::string& from, const std::string& to) override {
     std::error_code error;
     fs::rename(from, to, error);
-    return watch_->check("cannot rename", from, error);
+    return reporter_->check("cannot rename", from, error);
   }
   Status remove(const std::string& path) override {
     std::error_code error;
     fs::remove(path, error);
-    return watch_->check("cannot remove", path, error);
+    return reporter_->check("cannot remove", path, error);
   }
   Status removeAll(const std::string& path) override {
     std::error_code error;
     fs::remove_all(path, error);
-    return watch_->check("cannot remove", path, error);
+    return reporter_->check("cannot remove", path, error);
   }
   Status createDirectory(const std::string& path) override {
     std::error_code error;
     fs::create_directories(path, error);
-    return watch_->check("cannot create the directory", path, error);
+    return reporter_->check("cannot create the directory", path, error);
   }
 
   Result<std::vector<DirectoryEntry>> list(const std::string& path) override {
@@ -231,10 +231,10 @@ class SystemDisk final : public Disk {
       if (!unreadable && !entry.isDirectory && it->is_regular_file(unreadable)) entry.size = it->file_size(unreadable);
       // Skip entries that were just removed. Any other failure must not look like an empty file.
       if (unreadable == std::errc::no_such_file_or_directory) continue;
-      if (unreadable) return watch_->failed("cannot stat", it->path().string(), unreadable.value());
+      if (unreadable) return reporter_->failed("cannot stat", it->path().string(), unreadable.value());
       entries.push_back(std::move(entry));
     }
-    if (error) return watch_->failed("cannot list", path, error.value());
+    if (error) return reporter_->failed("cannot list", path, error.value());
     std::sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
     return entries;
   }
@@ -242,13 +242,13 @@ class SystemDisk final : public Disk {
   Result<bool> exists(const std::string& path) override {
     std::error_code error;
     const bool found = fs::exists(path, error);
-    if (error) return watch_->failed("cannot stat", path, error.value());
+    if (error) return reporter_->failed("cannot stat", path, error.value());
     return found;
   }
 
   Result<std::int64_t> modificationTime(const std::string& path) override {
     struct stat info{};
-    if (::stat(path.c_str(), &info) != 0) return watch_->failed("cannot stat", path, errno);
+    if (::stat(path.c_str(), &info) != 0) return reporter_->failed("cannot stat", path, errno);
     const timespec time = platform::modifiedAt(info);
     return std::int64_t{time.tv_sec} * 1000 + time.tv_nsec / 1'000'000;
   }
@@ -256,12 +256,12 @@ class SystemDisk final : public Disk {
     const timespec times[] = {{0, UTIME_OMIT}, {millis / 1000, millis % 1000 * 1'000'000}};
     // Some shared file systems do not allow this. Records without timestamps then only expire later.
     if (::utimensat(AT_FDCWD, path.c_str(), times, 0) == 0 || errno == EPERM || errno == ENOTSUP) return {};
-    return watch_->failed("cannot set the time of", path, errno);
+    return reporter_->failed("cannot set the time of", path, errno);
   }
 
   Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) override {
     const int descriptor = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-    if (descriptor < 0) return watch_->failed("cannot open", path, errno);
+    if (descriptor < 0) return reporter_->failed("cannot open", path, errno);
     auto held = std::make_unique<SystemDirectoryLock>(descriptor);
     struct flock whole{};
     whole.l_type = F_WRLCK;
@@ -271,7 +271,7 @@ class SystemDisk final : public Disk {
     if (::fcntl(descriptor, F_OFD_SETLK, &whole) != 0) {
       if (errno == EAGAIN || errno == EACCES)
         return fail(ErrorCode::KafkaStorageError, "'" + path + "' is locked: another broker is using this directory");
-      return watch_->failed("cannot lock", path, errno);
+      return reporter_->failed("cannot lock", path, errno);
     }
     return held;
   }
@@ -289,7 +289,7 @@ class SystemDisk final : public Disk {
       if (synced.contains(info.st_dev)) continue;
       const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
       if (descriptor < 0 && errno == ENOENT) continue;
-      if (descriptor < 0) return watch_->failed("cannot open", path, errno);
+      if (descriptor < 0) return reporter_->failed("cannot open", path, errno);
       const FileHandle close(descriptor);
       if (platform::syncFileSystem(descriptor) != 0) return syncFailed(paths, info.st_dev, errno);
       synced.insert(info.st_dev);
@@ -301,12 +301,12 @@ class SystemDisk final : public Disk {
     for (const std::string& path : paths) {
       struct stat info{};
       if (::stat(path.c_str(), &info) == 0 && info.st_dev == device)
-        (void)watch_->failed("cannot sync the file system of", path, reason, false);
+        (void)reporter_->failed("cannot sync the file system of", path, reason, false);
     }
-    return watch_->failed("cannot sync the file system of", paths.front(), reason, false);
+    return reporter_->failed("cannot sync the file system of", paths.front(), reason, false);
   }
 
-  std::shared_ptr<Watch> watch_ = std::make_shared<Watch>();
+  std::shared_ptr<FailureReporter> reporter_ = std::make_shared<FailureReporter>();
   bool syncs_;
 };
 

@@ -14,7 +14,7 @@ using record::BatchHeader;
 namespace {
 
 /// How much of the log to scan for producer batches that a snapshot omits: five requests of the default maximum size.
-constexpr std::uint64_t kRecalledBytes = std::uint64_t{5} * 1024 * 1024;
+constexpr std::uint64_t kEarlierBatchBytes = std::uint64_t{5} * 1024 * 1024;
 
 constexpr std::string_view kTopicIdLine = "topic_id: ";
 
@@ -165,7 +165,7 @@ Status LogLoader::addSegment(std::int64_t offset) {
 Status LogLoader::recoverTail() {
   // Skip segments below the log start, which may be partly deleted. Recovery may remove later segments, so look up the
   // next one by offset.
-  for (std::int64_t base = log_.placeOf(std::max(options_.recoveryPoint, log_.logStartOffset_))->first;;) {
+  for (std::int64_t base = log_.floorSegment(std::max(options_.recoveryPoint, log_.logStartOffset_))->first;;) {
     KLAMM_TRY(recover(*log_.segments_.at(base)));
     const auto next = log_.segments_.upper_bound(base);
     if (next == log_.segments_.end()) return {};
@@ -175,7 +175,7 @@ Status LogLoader::recoverTail() {
 
 Status LogLoader::recover(Segment& segment) {
   segment.setDurable(false);
-  KLAMM_TRY_ASSIGN(const Segment::Check check, segment.check([this](const BatchHeader& header) {
+  KLAMM_TRY_ASSIGN(const Segment::CheckResult check, segment.check([this](const BatchHeader& header) {
     if (isMarker(header) && header.baseOffset >= options_.recoveryPoint)
       unindexedFrom_ = std::min(unindexedFrom_, header.baseOffset);
     if (recovered_.empty() || header.partitionLeaderEpoch > recovered_.back().epoch)
@@ -188,7 +188,7 @@ Status LogLoader::recover(Segment& segment) {
                       next->first > std::max(check.nextOffset, log_.logStartOffset_) &&
                       !mayBeCompacted(options_, check.nextOffset, next->first);
   if (check.isWhole() && !hasGap) return {};
-  KLAMM_TRY(mayCut(segment, check));
+  KLAMM_TRY(checkTruncation(segment, check));
   if (hasGap) log_.log_.warn("{}: the records from {} to {} are lost", log_.name_, check.nextOffset, next->first - 1);
   if (!check.isWhole())
     log_.log_.warn("{}: truncated {} bytes after position {} of segment {}: they are not complete batches", log_.name_,
@@ -200,13 +200,13 @@ Status LogLoader::recover(Segment& segment) {
     KLAMM_TRY(log_.dropSegment(log_.segments_.rbegin()->first));
   }
   segment.setActive(true);
-  KLAMM_TRY(segment.cutTo(check.good));
+  KLAMM_TRY(segment.truncateFile(check.good));
   // Sync the truncation, so that a power loss cannot mix the old records with new ones.
   const std::string paths[] = {log_.directory_ + "/" + segmentFileName(segment.baseOffset(), ".log"), log_.directory_};
   return log_.disk_.sync(paths);
 }
 
-Status LogLoader::mayCut(const Segment& segment, const Segment::Check& check) const {
+Status LogLoader::checkTruncation(const Segment& segment, const Segment::CheckResult& check) const {
   const bool recordsFollow =
       check.hasLaterBatches || std::any_of(log_.segments_.upper_bound(segment.baseOffset()), log_.segments_.end(),
                                            [](const auto& item) { return item.second->size() > 0; });
@@ -254,7 +254,7 @@ Status LogLoader::completeEpochs(bool hasFile) {
   if (!(hasFile && coversStart) && log_.logEndOffset_ > log_.segments_.begin()->first) {
     epochs.clear();
     log_.log_.info("{}: leader-epoch-checkpoint is missing or damaged: rebuilding it from the batches", log_.name_);
-    for (auto place = log_.placeOf(log_.logStartOffset_); place != log_.segments_.end(); ++place) {
+    for (auto place = log_.floorSegment(log_.logStartOffset_); place != log_.segments_.end(); ++place) {
       KLAMM_TRY(place->second->forEachHeader(0, [&](const BatchHeader& header, std::uint64_t) {
         const auto latest = epochs.latest();
         if (!latest || header.partitionLeaderEpoch > latest->epoch)
@@ -278,22 +278,22 @@ Status LogLoader::completeEpochs(bool hasFile) {
   return {};
 }
 
-void LogLoader::recallBatches(PartitionLog& log, std::int64_t covered) {
+void LogLoader::loadEarlierBatches(PartitionLog& log, std::int64_t covered) {
   if (log.producers_->all().empty()) return;
-  // Walk back from `covered` until the segments add up to at least kRecalledBytes.
+  // Walk back from `covered` until the segments add up to at least kEarlierBatchBytes.
   auto place = log.segments_.lower_bound(covered);
   if (place == log.segments_.begin()) return;
   std::uint64_t bytes = (--place)->second->size();
-  while (bytes < kRecalledBytes && place != log.segments_.begin()) bytes += (--place)->second->size();
+  while (bytes < kEarlierBatchBytes && place != log.segments_.begin()) bytes += (--place)->second->size();
   std::uint64_t position = 0;
-  for (std::int64_t back = 64; bytes > kRecalledBytes; back *= 4) {
+  for (std::int64_t back = 64; bytes > kEarlierBatchBytes; back *= 4) {
     const std::int64_t offset = std::max(place->first, covered - back);
     const auto found = place->second->find(offset);
     const auto batch = found ? *found : std::nullopt;  // the pass below reports any damage
     if (batch) position = batch->position;
-    if (!batch || offset == place->first || bytes - position >= kRecalledBytes) break;
+    if (!batch || offset == place->first || bytes - position >= kEarlierBatchBytes) break;
   }
-  ProducerTail tail;
+  RecentBatches tail;
   for (; place != log.segments_.end() && place->first < covered; ++place, position = 0) {
     const Status read = place->second->forEachHeader(position, [&](const BatchHeader& header, std::uint64_t) {
       if (header.baseOffset < covered) tail.note(header);
@@ -304,7 +304,7 @@ void LogLoader::recallBatches(PartitionLog& log, std::int64_t covered) {
                   log.name_, place->first, read.error().context());
     tail = {};
   }
-  log.producers_->recall(tail);
+  log.producers_->addEarlierBatches(tail);
 }
 
 Status LogLoader::loadTransactionIndexes(const std::vector<DirectoryEntry>& entries) {
@@ -322,7 +322,7 @@ Status LogLoader::loadTransactionIndexes(const std::vector<DirectoryEntry>& entr
     place->second->aborted().truncateTo(log_.recoveryPoint_);
   }
   // Operators repair a partition by removing all of its indexes, so treat a segment without them as unindexed.
-  for (auto place = log_.placeOf(log_.logStartOffset_); place != log_.segments_.end(); ++place)
+  for (auto place = log_.floorSegment(log_.logStartOffset_); place != log_.segments_.end(); ++place)
     if (place->first < log_.recoveryPoint_ && !indexed.contains(place->first))
       unindexedFrom_ = std::min(unindexedFrom_, place->first);
   return {};
@@ -353,11 +353,11 @@ Status LogLoader::replayProducers(PartitionLog& log, Segment& segment, std::uint
 
 Status LogLoader::restoreProducers(PartitionLog& log, std::int64_t limit) {
   // Include deleted records whose segment still exists, because their producers may still be writing.
-  const std::int64_t oldest = log.placeOf(log.logStartOffset_)->first;
+  const std::int64_t oldest = log.floorSegment(log.logStartOffset_)->first;
   const std::int64_t covered = log.producers_->restore(oldest, std::min(std::max(limit, oldest), log.logEndOffset_));
-  recallBatches(log, covered);
+  loadEarlierBatches(log, covered);
   if (covered >= log.logEndOffset_) return {};
-  for (auto place = log.placeOf(covered); place != log.segments_.end(); ++place) {
+  for (auto place = log.floorSegment(covered); place != log.segments_.end(); ++place) {
     const auto next = std::next(place);
     Segment& segment = *place->second;
     KLAMM_TRY_ASSIGN(const auto first, segment.find(std::max(covered, segment.baseOffset())));

@@ -17,7 +17,7 @@ namespace klamm::broker::log {
 ///         trusted         trusted          every batch's CRC is checked, the file ends after offset 2100, both
 ///                                          indexes are rebuilt
 ///        producer state: newest readable snapshot at or below 2101, the headers of the last 5 MiB before it (see
-///                        ProducerTail), then the batch headers after it
+///                        RecentBatches), then the batch headers after it
 ///
 /// Recovery may always truncate an incomplete tail of the last segment. It may drop data that follows damage only after
 /// a power loss, since the kernel writes pages in any order. Any other damage fails the load and changes nothing.
@@ -35,7 +35,7 @@ class LogLoader {
  private:
   /// Reads each producer's earlier batches from the log. A snapshot holds only the last batch, but the four before it
   /// may also be retried. Ignores damage, because the snapshot is enough to open the log.
-  static void recallBatches(PartitionLog& log, std::int64_t covered);
+  static void loadEarlierBatches(PartitionLog& log, std::int64_t covered);
   [[nodiscard]] static Status replayProducers(PartitionLog& log, Segment& segment, std::uint64_t position);
   [[nodiscard]] Status loadTransactionIndexes(const std::vector<DirectoryEntry>& entries);
   [[nodiscard]] Status checkTopicId();
@@ -44,7 +44,7 @@ class LogLoader {
   [[nodiscard]] Status recoverTail();
   [[nodiscard]] Status recover(Segment& segment);
   /// Succeeds if it is safe to discard the data after a segment's valid batches.
-  [[nodiscard]] Status mayCut(const Segment& segment, const Segment::Check& check) const;
+  [[nodiscard]] Status checkTruncation(const Segment& segment, const Segment::CheckResult& check) const;
   [[nodiscard]] Status findLogEnd();
   /// Adds the epochs that the checkpoint lacks.
   [[nodiscard]] Status completeEpochs(bool hasFile);

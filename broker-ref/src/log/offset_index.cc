@@ -9,14 +9,14 @@ namespace klamm::broker::log {
 void IndexFile::load() {
   if (loaded_) return;
   loaded_ = true;
-  sound_ = false;
+  isIntact_ = false;
   storedEntries_ = 0;
   auto file = disk_.open(path_, OpenMode::Read);
   if (!file) return;
   const auto size = (*file)->size();
   if (!size) return;
   storedEntries_ = static_cast<std::size_t>(*size) / entrySize_;
-  sound_ = *size % entrySize_ == 0;
+  isIntact_ = *size % entrySize_ == 0;
   file_ = *std::move(file);
   if (*size > kSmall) return;
   if (!readBlock(0, storedEntries_)) storedEntries_ = 0;
@@ -28,7 +28,7 @@ Status IndexFile::readBlock(std::size_t firstEntry, std::size_t count) {
   blockStart_ = firstEntry;
   const auto got = file_->readAt(firstEntry * entrySize_, block_);
   if (got && *got == block_.size()) return {};
-  sound_ = false;
+  isIntact_ = false;
   std::fill(block_.begin(), block_.end(), std::byte{0});
   return fail(ErrorCode::KafkaStorageError, path_ + " cannot be read");
 }
@@ -58,7 +58,7 @@ std::byte* IndexFile::append() {
 
 void IndexFile::keepFirst(std::size_t entries) {
   load();
-  if (entries >= storedEntries_ + tail_.size() / entrySize_ && sound_) return;
+  if (entries >= storedEntries_ + tail_.size() / entrySize_ && isIntact_) return;
   changed_ = true;
   if (entries >= storedEntries_) {
     tail_.resize(std::min(tail_.size(), (entries - storedEntries_) * entrySize_));
@@ -70,7 +70,7 @@ void IndexFile::keepFirst(std::size_t entries) {
 
 Status IndexFile::save() {
   load();
-  if (!changed_ && sound_) return {};
+  if (!changed_ && isIntact_) return {};
   const std::size_t kept = storedEntries_ * entrySize_;
   // Write a rebuilt index to a new file. If we overwrote the old one, a power loss could combine the size of one with
   // the entries of the other. That would look valid but lack the last entries.
@@ -84,14 +84,14 @@ Status IndexFile::save() {
   return {};
 }
 
-bool IndexFile::isSound() {
+bool IndexFile::isIntact() {
   load();
-  return sound_;
+  return isIntact_;
 }
 
 void IndexFile::forget() {
   loaded_ = false;
-  sound_ = false;
+  isIntact_ = false;
   changed_ = false;
   file_.reset();
   storedEntries_ = 0;
@@ -148,14 +148,14 @@ void OffsetIndex::truncateTo(std::int64_t offset) {
 }
 
 bool OffsetIndex::isPlausible(std::uint64_t logSize) {
-  if (!file_.isSound()) return false;
+  if (!file_.isIntact()) return false;
   const std::size_t count = file_.entries();
   if (count == 0) return true;
   // Check only the first and last entries, to avoid reading every index at startup.
   const OffsetPosition first = at(0);
   const OffsetPosition last = at(count - 1);
   const bool increases = count == 1 || (last.offset > first.offset && last.position > first.position);
-  return increases && first.offset >= baseOffset_ && first.position > 0 && last.position < logSize && file_.isSound();
+  return increases && first.offset >= baseOffset_ && first.position > 0 && last.position < logSize && file_.isIntact();
 }
 
 TimestampOffset TimeIndex::at(std::size_t i) {
@@ -187,13 +187,13 @@ void TimeIndex::truncateTo(std::int64_t offset) {
 }
 
 bool TimeIndex::isPlausible(std::uint64_t logSize) {
-  if (!file_.isSound()) return false;
+  if (!file_.isIntact()) return false;
   const std::size_t count = file_.entries();
   if (count == 0) return logSize == 0;
   const TimestampOffset first = at(0);
   const TimestampOffset end = at(count - 1);
   const bool increases = count == 1 || (end.offset >= first.offset && end.timestamp > first.timestamp);
-  return increases && first.offset >= baseOffset_ && first.timestamp > 0 && file_.isSound();
+  return increases && first.offset >= baseOffset_ && first.timestamp > 0 && file_.isIntact();
 }
 
 }  // namespace klamm::broker::log

@@ -33,7 +33,7 @@ class IndexFile {
   /// Writes the unsaved entries and trims the file. Safe to retry after a failure.
   [[nodiscard]] Status save();
   /// Returns true if the file existed and was complete and readable.
-  [[nodiscard]] bool isSound();
+  [[nodiscard]] bool isIntact();
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
   void setPath(std::string path) { path_ = std::move(path); }
   /// Discards the in-memory state. The next use reloads the file.
@@ -51,7 +51,7 @@ class IndexFile {
   std::string path_;
   std::size_t entrySize_;
   bool loaded_ = false;
-  bool sound_ = false;
+  bool isIntact_ = false;
   bool changed_ = false;
   std::shared_ptr<File> file_;     ///< open while the index is large and in use
   std::size_t storedEntries_ = 0;  ///< valid entries in the file

@@ -58,7 +58,7 @@ void PartitionLog::checkOffsets() const noexcept {
   KLAMM_CHECK(lastStable <= highWatermark_ && highWatermark_ <= logEndOffset_);
   KLAMM_CHECK(syncedEndOffset() <= logEndOffset_);  // or later records would count as durable
   KLAMM_CHECK(epochs_->latest().value_or(EpochEntry()).startOffset <= logEndOffset_);
-  if (broken_) return;  // starting over may have failed half way
+  if (failure_) return;  // starting over may have failed half way
   KLAMM_CHECK(firstSegmentOffset() <= logStartOffset_ && segments_.rbegin()->first <= logEndOffset_);
 }
 
@@ -75,7 +75,7 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
     bytes += batch.bytes.size();
     result.maxTimestamp = std::max(result.maxTimestamp, batch.header.maxTimestamp);
   }
-  if (broken_) return reject(broken_);
+  if (failure_) return reject(failure_);
   const std::int64_t last = batches.back().header.lastOffset();
   if (auto rolled = rollIfNeeded(bytes, result.maxTimestamp, last, nowMillis); !rolled) return reject(rolled.error());
 
@@ -83,16 +83,16 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
   KLAMM_CHECK(last - active().baseOffset() <= INT32_MAX);  // the limit of the indexes
   if (config_.preallocate) active().reserve(static_cast<std::uint64_t>(config_.segmentBytes));
   pieces_.clear();
-  places_.clear();
+  locations_.clear();
   for (const StampedBatch& batch : batches) {
     pieces_.emplace_back(batch.head);
     pieces_.emplace_back(batch.bytes.view().subspan(BatchHeader::kSize));
-    places_.push_back(BatchPlace::of(batch.header));
+    locations_.push_back(BatchLocation::of(batch.header));
   }
   bool broken = false;
-  if (auto written = active().append(pieces_, places_, broken); !written) {
+  if (auto written = active().append(pieces_, locations_, broken); !written) {
     if (broken)
-      broken_ =
+      failure_ =
           Error(ErrorCode::KafkaStorageError, name_ + " is offline after a failed write: " + written.error().context());
     log_.error("{}: append failed: {}", name_, written.error().context());
     return reject(written.error());
@@ -226,10 +226,10 @@ std::int64_t PartitionLog::timeToRoll() {
 
 Status PartitionLog::rollIfNeeded(std::size_t bytes, std::int64_t maxTimestamp, std::int64_t lastOffset,
                                   std::int64_t nowMillis) {
-  const Segment::RollRules rules{.segmentBytes = static_cast<std::uint64_t>(config_.segmentBytes),
-                                 .segmentMs = timeToRoll(),
-                                 .maxIndexBytes = static_cast<std::size_t>(config_.segmentIndexBytes),
-                                 .ages = config_.ages};
+  const Segment::RollParams rules{.segmentBytes = static_cast<std::uint64_t>(config_.segmentBytes),
+                                  .segmentMs = timeToRoll(),
+                                  .maxIndexBytes = static_cast<std::size_t>(config_.segmentIndexBytes),
+                                  .ages = config_.ages};
   if (!active().shouldRoll(rules, bytes, maxTimestamp, lastOffset, nowMillis)) return {};
   return rollTo(logEndOffset_, nowMillis);
 }
@@ -240,7 +240,7 @@ void PartitionLog::setConfig(const LogConfig& config) {
 }
 
 Status PartitionLog::roll(std::int64_t nowMillis) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   return active().size() == 0 ? Status() : rollTo(logEndOffset_, nowMillis);
 }
 
@@ -273,7 +273,7 @@ Status PartitionLog::dropSegment(std::int64_t baseOffset) {
 }
 
 Status PartitionLog::truncateTo(std::int64_t offset) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   if (offset >= logEndOffset_) return {};
   KLAMM_TRY(finishSwapAbove(offset));
   if (offset < segments_.begin()->first) return truncateFullyAndStartAt(offset);
@@ -304,7 +304,7 @@ Executor::Job PartitionLog::syncCut() const {
 }
 
 Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   if (offset < 0 || offset > kMaxOffset)
     return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
   KLAMM_TRY(finishSwapAbove(0));
@@ -330,7 +330,7 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
 }
 
 Status PartitionLog::advanceLogStartOffset(std::int64_t offset) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   if (offset <= logStartOffset_) return {};
   if (offset > highWatermark_) {
     return fail(ErrorCode::OffsetOutOfRange, fmt::format("{}: the log cannot start at {}, above the high watermark {}",
@@ -373,11 +373,11 @@ std::int64_t PartitionLog::setHighWatermark(std::int64_t offset) noexcept {
 // --- maintenance -----------------------------------------------------------------------------------------------------
 
 std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
-  if (broken_) return std::nullopt;
+  if (failure_) return std::nullopt;
   const bool all = scope == FlushScope::All;
   const std::int64_t end = all ? logEndOffset_ : active().baseOffset();
   FlushJob job{.disk = &disk_,
-               .log = identity_,
+               .log = lease_,
                .logDirectory = directory_,
                .paths = producers_->unsynced(),
                .nameChanges = nameChanges_ > nameChangesSynced_ ? nameChanges_ : 0,
@@ -421,7 +421,7 @@ std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
 }
 
 void PartitionLog::flushed(const FlushJob& job) {
-  if (job.log != identity_) return;
+  if (job.log != lease_) return;
   producers_->noteSynced(job.paths);
   if (job.epochs) epochs_->noteSaved(*job.epochs);
   if (job.truncations != truncations_) return;  // the flushed range may hold different records now
@@ -435,7 +435,7 @@ void PartitionLog::flushed(const FlushJob& job) {
 }
 
 Status PartitionLog::flush() {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   const auto job = prepareFlush();
   if (!job) return {};
   KLAMM_TRY(job->run());
@@ -446,7 +446,7 @@ Status PartitionLog::flush() {
 }
 
 Result<std::optional<FlushJob>> PartitionLog::prepareClose() {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   KLAMM_TRY(finishSwapAbove(0));
   active().releaseReserved();
   const bool changed = !active().isDurable();
@@ -479,7 +479,7 @@ Status PartitionLog::close() {
 }
 
 void PartitionLog::takeOffline(const Error& why) {
-  if (!broken_) broken_ = Error(ErrorCode::KafkaStorageError, name_ + " is offline: " + why.context());
+  if (!failure_) failure_ = Error(ErrorCode::KafkaStorageError, name_ + " is offline: " + why.context());
   closeFiles();
 }
 

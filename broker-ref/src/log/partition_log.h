@@ -215,7 +215,7 @@ class PartitionLog {
   [[nodiscard]] Result<std::optional<FlushJob>> prepareClose();
   void closeFiles();
   /// Keeps pending flushes from writing to the directory. Call it before the directory is moved away.
-  void abandonDirectory() { identity_->end(); }
+  void abandonDirectory() { lease_->end(); }
   /// Returns true if the first segments may have been lost. The checkpointed recovery point and log start offset are
   /// the only evidence, so they do not advance while this flag is set.
   [[nodiscard]] bool isStartInDoubt() const noexcept { return isStartInDoubt_; }
@@ -223,7 +223,7 @@ class PartitionLog {
   /// Makes all later calls fail without touching files, because the directory has failed.
   void takeOffline(const Error& why);
   /// Returns the error that made the log unusable, if any.
-  [[nodiscard]] const Error& failure() const noexcept { return broken_; }
+  [[nodiscard]] const Error& failure() const noexcept { return failure_; }
   /// Drops producers that have been silent for producer.id.expiration.ms. Takes the monotonic time.
   void expireProducers(std::int64_t nowMillis) {
     producers_->expire(nowMillis + config_.ages.advancedSince(0), config_.producerIdExpirationMs);
@@ -250,7 +250,7 @@ class PartitionLog {
   using Segments = std::map<std::int64_t, std::unique_ptr<Segment>>;
   /// Returns the segment that contains `offset`. Segments before the log start are never read, because a power loss may
   /// have damaged them.
-  [[nodiscard]] Segments::iterator placeOf(std::int64_t offset);
+  [[nodiscard]] Segments::iterator floorSegment(std::int64_t offset);
   /// Returns the offset of the batch at `position`, or an upper bound at the segment's end.
   [[nodiscard]] Result<std::int64_t> offsetAt(Segments::iterator segment, std::uint64_t position);
   [[nodiscard]] Status dropSegment(std::int64_t baseOffset);
@@ -264,7 +264,7 @@ class PartitionLog {
     std::deque<SwapStep> steps;
   };
 
-  std::shared_ptr<DirectoryLease> identity_ = std::make_shared<DirectoryLease>();
+  std::shared_ptr<DirectoryLease> lease_ = std::make_shared<DirectoryLease>();
   bool isStartInDoubt_ = false;
   Disk& disk_;
   std::string directory_;
@@ -290,9 +290,9 @@ class PartitionLog {
   std::int64_t recoveryPoint_ = 0;
   std::int64_t syncedEnd_ = 0;
   std::uint64_t bytesAppended_ = 0;
-  std::vector<BytesView> pieces_;   ///< scratch space for appendBatches()
-  std::vector<BatchPlace> places_;  ///< scratch space for appendBatches()
-  Error broken_ = {};               ///< a write failed half way and could not be undone: the log is offline
+  std::vector<BytesView> pieces_;         ///< scratch space for appendBatches()
+  std::vector<BatchLocation> locations_;  ///< scratch space for appendBatches()
+  Error failure_ = {};                    ///< a write failed half way and could not be undone: the log is offline
 };
 
 }  // namespace klamm::broker::log

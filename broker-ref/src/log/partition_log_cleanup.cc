@@ -10,7 +10,7 @@ namespace klamm::broker::log {
 
 std::vector<SegmentSummary> PartitionLog::summaries() {
   std::vector<SegmentSummary> all;
-  for (auto place = placeOf(logStartOffset_); place != segments_.end(); ++place) {
+  for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
     const auto next = std::next(place);
     all.push_back({place->first, next == segments_.end() ? logEndOffset_ : next->first, place->second->size()});
   }
@@ -18,7 +18,7 @@ std::vector<SegmentSummary> PartitionLog::summaries() {
 }
 
 std::int64_t PartitionLog::firstRetainedOffset(std::int64_t nowMillis) {
-  if (broken_) return logStartOffset_;
+  if (failure_) return logStartOffset_;
   const auto newest = [this](const SegmentSummary& one) { return segments_.at(one.baseOffset)->newestTime(); };
   return std::max(logStartOffset_, log::firstRetainedOffset(summaries(), config_, highWatermark_, nowMillis, newest));
 }
@@ -28,7 +28,7 @@ std::int64_t PartitionLog::firstRetainedOffset(std::int64_t nowMillis) {
 DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
   DirtySection section;
   const std::int64_t limit = std::min(lastStableOffset(), active().baseOffset());
-  if (broken_ || !config_.compact || limit <= firstDirtyOffset()) return section;
+  if (failure_ || !config_.compact || limit <= firstDirtyOffset()) return section;
   // A snapshot lists only open transactions. After loading one, the last stable offset does not wait for the markers
   // below it to be committed.
   if (producers_->restoredOffset() > highWatermark_) return section;
@@ -60,7 +60,7 @@ DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
 CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyReplicated, std::int64_t nowMillis) {
   CleaningPlan plan{.disk = &disk_,
                     .directory = directory_,
-                    .lease = identity_,
+                    .lease = lease_,
                     .truncations = truncations_,
                     .config = config_,
                     .nowMillis = nowMillis,
@@ -76,12 +76,12 @@ CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyRepl
 }
 
 bool PartitionLog::matches(const CleaningPlan& plan) const noexcept {
-  return plan.lease == identity_ && plan.truncations == truncations_ && config_.compact &&
+  return plan.lease == lease_ && plan.truncations == truncations_ && config_.compact &&
          logStartOffset_ < plan.segments.back().endOffset;
 }
 
 Status PartitionLog::beginSwap(CleanedGroup group) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   std::vector<std::int64_t> cleaned;
   for (const auto& segment : group.segments) {
     const std::string path = segment->paths().front();
@@ -104,7 +104,7 @@ Status PartitionLog::beginSwap(CleanedGroup group) {
 }
 
 Status PartitionLog::advanceSwap() {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   if (swap_->steps.empty()) {
     swap_.reset();
     return {};

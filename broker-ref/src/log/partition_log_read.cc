@@ -11,14 +11,14 @@ namespace klamm::broker::log {
 using record::BatchHeader;
 using record::RecordBatchView;
 
-PartitionLog::Segments::iterator PartitionLog::placeOf(std::int64_t offset) {
+PartitionLog::Segments::iterator PartitionLog::floorSegment(std::int64_t offset) {
   const auto next = segments_.upper_bound(offset);
   return next == segments_.begin() ? next : std::prev(next);
 }
 
 Result<ReadResult> PartitionLog::read(std::int64_t offset, std::size_t maxBytes, std::int64_t upTo, bool minOneMessage,
                                       bool listsAborted) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   if (offset < logStartOffset_ || offset > logEndOffset_) {
     return fail(ErrorCode::OffsetOutOfRange,
                 fmt::format("{}: offset {} is outside [{}, {}]", name_, offset, logStartOffset_, logEndOffset_));
@@ -29,7 +29,7 @@ Result<ReadResult> PartitionLog::read(std::int64_t offset, std::size_t maxBytes,
     result.isLimited = true;
     return result;
   }
-  for (auto place = placeOf(offset); place != segments_.end(); ++place) {
+  for (auto place = floorSegment(offset); place != segments_.end(); ++place) {
     Segment& segment = *place->second;
     KLAMM_TRY_ASSIGN(const auto first, segment.find(offset));
     if (!first) continue;  // compaction left a gap at this segment's end
@@ -69,14 +69,14 @@ Result<std::int64_t> PartitionLog::offsetAt(Segments::iterator segment, std::uin
 
 std::vector<AbortedTransaction> PartitionLog::abortedTransactions(std::int64_t from, std::int64_t upTo) {
   std::vector<AbortedTransaction> aborted;
-  for (auto place = placeOf(from); place != segments_.end(); ++place)
+  for (auto place = floorSegment(from); place != segments_.end(); ++place)
     if (place->second->aborted().collect(from, upTo, aborted)) break;
   return aborted;
 }
 
 Result<ChainPart> PartitionLog::readWhile(std::int64_t offset, const std::function<bool(const BatchHeader&)>& takes) {
-  if (broken_) return fail(broken_);
-  for (auto place = placeOf(offset); place != segments_.end(); ++place) {
+  if (failure_) return fail(failure_);
+  for (auto place = floorSegment(offset); place != segments_.end(); ++place) {
     KLAMM_TRY_ASSIGN(const auto first, place->second->find(offset));
     if (!first) continue;
     std::uint64_t length = 0;
@@ -91,8 +91,8 @@ Result<ChainPart> PartitionLog::readWhile(std::int64_t offset, const std::functi
 }
 
 Status PartitionLog::forEachBatch(std::int64_t offset, const std::function<Status(const RecordBatchView&)>& visit) {
-  if (broken_) return fail(broken_);
-  for (auto place = placeOf(offset); place != segments_.end(); ++place) {
+  if (failure_) return fail(failure_);
+  for (auto place = floorSegment(offset); place != segments_.end(); ++place) {
     Segment& segment = *place->second;
     KLAMM_TRY_ASSIGN(const auto first, segment.find(std::max(offset, segment.baseOffset())));
     if (first) KLAMM_TRY(segment.forEachBatch(first->position, visit));
@@ -101,8 +101,8 @@ Status PartitionLog::forEachBatch(std::int64_t offset, const std::function<Statu
 }
 
 Result<std::optional<TimestampAndOffset>> PartitionLog::offsetForTimestamp(std::int64_t timestamp) {
-  if (broken_) return fail(broken_);
-  for (auto place = placeOf(logStartOffset_); place != segments_.end(); ++place) {
+  if (failure_) return fail(failure_);
+  for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
     if (place->second->largestTimestamp() < timestamp) continue;
     KLAMM_TRY_ASSIGN(const auto found, place->second->findTimestamp(timestamp, logStartOffset_));
     if (found) return found;
@@ -111,9 +111,9 @@ Result<std::optional<TimestampAndOffset>> PartitionLog::offsetForTimestamp(std::
 }
 
 Result<std::optional<TimestampAndOffset>> PartitionLog::maxTimestampOffset() {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   Segment* newest = nullptr;
-  for (auto place = placeOf(logStartOffset_); place != segments_.end(); ++place) {
+  for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
     Segment& segment = *place->second;
     if (segment.size() > 0 && (newest == nullptr || segment.largestTimestamp() > newest->largestTimestamp()))
       newest = &segment;

@@ -64,7 +64,7 @@ const BatchMetadata* ProducerEntry::find(std::int32_t firstSequence, std::int32_
   return nullptr;
 }
 
-void ProducerTail::note(const BatchHeader& batch) {
+void RecentBatches::note(const BatchHeader& batch) {
   if (!batch.hasProducerId() || batch.isControl() || batch.baseSequence == kNoSequence) return;
   ProducerEntry& entry = producers_[batch.producerId];
   if (entry.epoch != batch.producerEpoch) {
@@ -74,7 +74,7 @@ void ProducerTail::note(const BatchHeader& batch) {
   entry.add(metadataOf(batch));
 }
 
-const ProducerEntry* ProducerTail::find(std::int64_t producerId) const noexcept {
+const ProducerEntry* RecentBatches::find(std::int64_t producerId) const noexcept {
   const auto found = producers_.find(producerId);
   return found == producers_.end() ? nullptr : &found->second;
 }
@@ -227,7 +227,7 @@ std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
   return from;
 }
 
-void ProducerStates::recall(const ProducerTail& tail) {
+void ProducerStates::addEarlierBatches(const RecentBatches& tail) {
   for (auto& [id, entry] : producers_) {
     const ProducerEntry* seen = tail.find(id);
     // Skip the producer if the log's epoch or last batch differs from the snapshot's. The snapshot is authoritative.

@@ -55,7 +55,7 @@ struct ProducerEntry {
 ///
 /// After a clean shutdown, Kafka forgets the earlier batches and rejects such a retry. The producer then bumps its
 /// epoch and writes the records twice. Threading: one thread.
-class ProducerTail {
+class RecentBatches {
  public:
   void note(const record::BatchHeader& batch);
   [[nodiscard]] const ProducerEntry* find(std::int64_t producerId) const noexcept;
@@ -128,7 +128,7 @@ class ProducerStates {
   /// Returns the offset of the snapshot that the last restore() loaded, or -1.
   [[nodiscard]] std::int64_t restoredOffset() const noexcept { return restoredOffset_; }
   /// Adds earlier batches to producers that have only the one from the snapshot.
-  void recall(const ProducerTail& tail);
+  void addEarlierBatches(const RecentBatches& tail);
   /// Writes `<mapEndOffset>.snapshot` unless it is already current. The next flush makes it durable. Recovery detects
   /// an incomplete file by its CRC.
   [[nodiscard]] Status takeSnapshot();

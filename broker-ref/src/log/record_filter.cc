@@ -11,7 +11,7 @@ namespace klamm::broker::log {
 using record::BatchHeader;
 
 Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std::optional<std::int64_t> deleteHorizon,
-                                       const Judge& judge) {
+                                       const Classifier& classify) {
   KLAMM_TRY_ASSIGN(record::RecordReader reader, batch.records(maxBytes_));
   BatchHeader header = batch.header();
   header.count = 0;
@@ -22,7 +22,7 @@ Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std
   const std::byte* at = reader.bytes().data();
   const std::byte* uncopied = at;  // the kept records from here to `at` are copied only if the batch changes
   for (record::RecordView record; reader.next(record); at += record.sizeInBytes) {
-    const RecordVerdict verdict = judge(record);
+    const RecordVerdict verdict = classify(record);
     if (verdict == RecordVerdict::Remove) {
       records_.insert(records_.end(), std::exchange(uncopied, at + record.sizeInBytes), at);
       continue;

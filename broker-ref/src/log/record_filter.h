@@ -21,7 +21,7 @@ enum class RecordVerdict : std::uint8_t {
 /// result is valid until the next call. Threading: one thread.
 class RecordFilter {
  public:
-  using Judge = std::function<RecordVerdict(const record::RecordView&)>;
+  using Classifier = std::function<RecordVerdict(const record::RecordView&)>;
 
   /// A batch that decompresses to more than `maxBytes` fails with MessageTooLarge.
   explicit RecordFilter(std::size_t maxBytes) : maxBytes_(maxBytes) {}
@@ -31,7 +31,7 @@ class RecordFilter {
   /// left. A batch with a record to keep until the horizon gets `deleteHorizon`, unless it has one already. The caller
   /// must have checked the CRC.
   [[nodiscard]] Result<BytesView> filter(const record::RecordBatchView& batch,
-                                         std::optional<std::int64_t> deleteHorizon, const Judge& judge);
+                                         std::optional<std::int64_t> deleteHorizon, const Classifier& classify);
   /// Returns a batch without records that preserves a producer's epoch and sequence.
   [[nodiscard]] BytesView emptied(record::BatchHeader header);
   /// Returns a batch without records that preserves only the offsets and the leader epoch.

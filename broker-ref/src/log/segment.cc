@@ -137,12 +137,12 @@ std::int64_t Segment::shallowOffsetOfLargestTimestamp() {
   return largest_->offset;
 }
 
-void Segment::note(const BatchPlace& place) {
+void Segment::note(const BatchLocation& place) {
   recent_[recentCount_ % kRecent] = place;
   ++recentCount_;
 }
 
-void Segment::indexBatch(const BatchPlace& place) {
+void Segment::indexBatch(const BatchLocation& place) {
   if (place.maxTimestamp > largest_->timestamp) largest_ = TimestampOffset{place.maxTimestamp, place.lastOffset};
   if (bytesSinceIndexEntry_ > indexIntervalBytes_) {
     offsets_.append(place.lastOffset, place.position);
@@ -152,7 +152,7 @@ void Segment::indexBatch(const BatchPlace& place) {
   bytesSinceIndexEntry_ += place.size;
 }
 
-Status Segment::append(std::span<const BytesView> pieces, std::span<BatchPlace> batches, bool& broken) {
+Status Segment::append(std::span<const BytesView> pieces, std::span<BatchLocation> batches, bool& broken) {
   KLAMM_TRY_ASSIGN(const auto target, file());
   if (auto written = target->writeAt(size_, pieces); !written) {
     broken = !target->truncate(size_);
@@ -161,7 +161,7 @@ Status Segment::append(std::span<const BytesView> pieces, std::span<BatchPlace> 
   durable_ = false;
   loadLargestTimestamp();
   if (size_ == 0 && !batches.empty()) firstTimestamp_ = batches.front().maxTimestamp;
-  for (BatchPlace& batch : batches) {
+  for (BatchLocation& batch : batches) {
     batch.position = static_cast<std::uint32_t>(size_);
     size_ += batch.size;
     indexBatch(batch);
@@ -170,10 +170,10 @@ Status Segment::append(std::span<const BytesView> pieces, std::span<BatchPlace> 
   return {};
 }
 
-Result<std::optional<BatchPlace>> Segment::find(std::int64_t offset) {
+Result<std::optional<BatchLocation>> Segment::find(std::int64_t offset) {
   const std::size_t kept = std::min(recentCount_, kRecent);
   for (std::size_t i = 0; i < kept; ++i) {
-    const BatchPlace& place = recent_[i];
+    const BatchLocation& place = recent_[i];
     if (place.baseOffset <= offset && offset <= place.lastOffset) return place;
   }
   KLAMM_TRY(checkIndexes());
@@ -191,11 +191,11 @@ Result<std::optional<BatchPlace>> Segment::find(std::int64_t offset) {
     }
     if (!found) return fail(found.error());
     if (!*found) return std::nullopt;
-    if ((*found)->header.lastOffset() >= offset) return (*found)->place();
+    if ((*found)->header.lastOffset() >= offset) return (*found)->location();
   }
 }
 
-Result<std::uint64_t> Segment::endWithBatch(const BatchPlace& first, std::uint64_t length) {
+Result<std::uint64_t> Segment::endWithBatch(const BatchLocation& first, std::uint64_t length) {
   const std::uint64_t end = first.position + length;
   KLAMM_TRY(checkIndexes());
   KLAMM_TRY_ASSIGN(const auto open, file());
@@ -236,7 +236,7 @@ Result<ChainPart> Segment::range(std::uint64_t position, std::uint64_t length) {
   return ChainPart(Buffer::adopt(std::move(bytes)));
 }
 
-Result<record::RecordBatchView> Segment::readBatch(const BatchPlace& place) {
+Result<record::RecordBatchView> Segment::readBatch(const BatchLocation& place) {
   KLAMM_TRY_ASSIGN(const auto open, file());
   std::vector<std::byte> bytes(place.size);
   KLAMM_TRY_ASSIGN(const std::size_t got, open->readAt(place.position, bytes));
@@ -255,7 +255,7 @@ Result<std::optional<TimestampAndOffset>> Segment::findTimestamp(std::int64_t ti
     KLAMM_TRY_ASSIGN(const auto found, scanner.next());
     if (!found) return std::nullopt;
     if (found->header.maxTimestamp < timestamp) continue;
-    KLAMM_TRY_ASSIGN(const auto batch, readBatch(found->place()));
+    KLAMM_TRY_ASSIGN(const auto batch, readBatch(found->location()));
     const std::int32_t epoch = batch.header().partitionLeaderEpoch;
     auto records = batch.records(kMaxDecompressedInPlace);
     if (!records && records.error().code() == ErrorCode::MessageTooLarge) {
@@ -334,12 +334,12 @@ void Segment::forgetIndexes() {
   indexesChecked_ = false;
 }
 
-Result<Segment::Check> Segment::check(const std::function<void(const BatchHeader&)>& visit) {
+Result<Segment::CheckResult> Segment::check(const std::function<void(const BatchHeader&)>& visit) {
   forgetIndexes();
   firstTimestamp_.reset();
   recentCount_ = 0;
   KLAMM_TRY_ASSIGN(const auto open, file());
-  Check result;
+  CheckResult result;
   KLAMM_TRY_ASSIGN(result.stored, open->size());
   BatchScanner scanner(*open, 0, result.stored, BatchScanner::kWholeBatches);
   std::int64_t next = baseOffset_;
@@ -354,7 +354,7 @@ Result<Segment::Check> Segment::check(const std::function<void(const BatchHeader
     const bool inRange = header.baseOffset >= next && header.lastOffsetDelta >= 0 &&
                          header.baseOffset - baseOffset_ <= kMaxOffsets - header.lastOffsetDelta;
     if (!inRange || !scanner.crcMatches()) break;
-    BatchPlace place = (*found)->place();
+    BatchLocation place = (*found)->location();
     if (place.position == 0) firstTimestamp_ = place.maxTimestamp;
     indexBatch(place);
     next = header.nextOffset();
@@ -369,7 +369,7 @@ Result<Segment::Check> Segment::check(const std::function<void(const BatchHeader
   return result;
 }
 
-Status Segment::cutTo(std::uint64_t size) {
+Status Segment::truncateFile(std::uint64_t size) {
   KLAMM_TRY_ASSIGN(const auto open, file());
   KLAMM_TRY(open->truncate(size));
   size_ = size;
@@ -383,7 +383,7 @@ Status Segment::rebuildIndexes() {
   for (;;) {
     KLAMM_TRY_ASSIGN(const auto found, scanner.next());
     if (!found) break;
-    indexBatch(found->place());
+    indexBatch(found->location());
   }
   indexesChecked_ = true;
   durable_ = false;
@@ -422,7 +422,7 @@ std::int64_t Segment::firstTimestamp() {
   return firstTimestamp_.value_or(-1);
 }
 
-bool Segment::shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t maxTimestamp, std::int64_t lastOffset,
+bool Segment::shouldRoll(const RollParams& rules, std::size_t bytes, std::int64_t maxTimestamp, std::int64_t lastOffset,
                          std::int64_t nowMillis) {
   const std::int64_t first = firstTimestamp();
   const std::int64_t waited = first >= 0 ? maxTimestamp - first : nowMillis - created_;

@@ -35,14 +35,14 @@ struct SegmentSummary {
 };
 
 /// A batch's location in a segment.
-struct BatchPlace {
+struct BatchLocation {
   std::int64_t baseOffset = 0;
   std::int64_t lastOffset = 0;
   std::int64_t maxTimestamp = -1;
   std::uint32_t position = 0;
   std::uint32_t size = 0;
 
-  [[nodiscard]] static BatchPlace of(const record::BatchHeader& header, std::uint64_t position = 0) noexcept {
+  [[nodiscard]] static BatchLocation of(const record::BatchHeader& header, std::uint64_t position = 0) noexcept {
     return {.baseOffset = header.baseOffset,
             .lastOffset = header.lastOffset(),
             .maxTimestamp = header.maxTimestamp,
@@ -105,16 +105,16 @@ class Segment {
 
   /// Writes `pieces`, the bytes of `batches`, then fills in their positions and indexes them. On failure, restores the
   /// file. Sets `broken` if that also fails.
-  [[nodiscard]] Status append(std::span<const BytesView> pieces, std::span<BatchPlace> batches, bool& broken);
+  [[nodiscard]] Status append(std::span<const BytesView> pieces, std::span<BatchLocation> batches, bool& broken);
 
   /// Returns the first batch whose last offset is at or after `offset`, or nullopt if there is none.
-  [[nodiscard]] Result<std::optional<BatchPlace>> find(std::int64_t offset);
+  [[nodiscard]] Result<std::optional<BatchLocation>> find(std::int64_t offset);
   /// Shortens a range of `length` bytes at `first` to end on a batch boundary, since a partial batch is useless to the
   /// reader. `first` must fit.
-  [[nodiscard]] Result<std::uint64_t> endWithBatch(const BatchPlace& first, std::uint64_t length);
+  [[nodiscard]] Result<std::uint64_t> endWithBatch(const BatchLocation& first, std::uint64_t length);
   /// Returns [position, position + length) as a file range. If the file has no descriptor, reads the bytes into memory.
   [[nodiscard]] Result<ChainPart> range(std::uint64_t position, std::uint64_t length);
-  [[nodiscard]] Result<record::RecordBatchView> readBatch(const BatchPlace& place);
+  [[nodiscard]] Result<record::RecordBatchView> readBatch(const BatchLocation& place);
   /// Returns the first record at or after `timestamp` whose offset is at least `from`.
   [[nodiscard]] Result<std::optional<TimestampAndOffset>> findTimestamp(std::int64_t timestamp, std::int64_t from);
   /// Returns the last offset of the batch with the largest timestamp.
@@ -129,7 +129,7 @@ class Segment {
   [[nodiscard]] Result<std::int64_t> readNextOffset();
 
   /// The result of check().
-  struct Check {
+  struct CheckResult {
     std::uint64_t good = 0;        ///< size of the valid prefix in bytes
     std::uint64_t stored = 0;      ///< file size in bytes
     std::int64_t nextOffset = 0;   ///< the offset after the valid batches
@@ -139,21 +139,21 @@ class Segment {
   };
   /// Reads the whole file and checks each batch's CRC and order, up to the first damaged batch. Rebuilds both indexes
   /// in memory for the valid batches. Changes no file. `visit` sees each good batch.
-  [[nodiscard]] Result<Check> check(const std::function<void(const record::BatchHeader&)>& visit);
+  [[nodiscard]] Result<CheckResult> check(const std::function<void(const record::BatchHeader&)>& visit);
   /// Truncates the file, to remove the invalid data that check() found.
-  [[nodiscard]] Status cutTo(std::uint64_t size);
+  [[nodiscard]] Status truncateFile(std::uint64_t size);
   /// Rebuilds both indexes from the batch headers.
   [[nodiscard]] Status rebuildIndexes();
   [[nodiscard]] Result<std::uint64_t> truncateTo(std::int64_t offset);
 
   /// The limits that make shouldRoll() call for a new segment.
-  struct RollRules {
+  struct RollParams {
     std::uint64_t segmentBytes = 0;
     std::int64_t segmentMs = 0;  ///< segment.ms minus the jitter
     std::size_t maxIndexBytes = 0;
     AgeCalculator ages = {};
   };
-  [[nodiscard]] bool shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t maxTimestamp,
+  [[nodiscard]] bool shouldRoll(const RollParams& rules, std::size_t bytes, std::int64_t maxTimestamp,
                                 std::int64_t lastOffset, std::int64_t nowMillis);
   /// Reserves disk space for a file of this size; see File::reserve(). Only the first call has an effect.
   void reserve(std::uint64_t size);
@@ -177,8 +177,8 @@ class Segment {
  private:
   static constexpr std::size_t kRecent = 16;
 
-  void note(const BatchPlace& place);
-  void indexBatch(const BatchPlace& place);
+  void note(const BatchLocation& place);
+  void indexBatch(const BatchLocation& place);
   [[nodiscard]] std::string path(std::string_view extension) const;
   /// Checks the indexes before first use, and rebuilds them if missing or implausible.
   [[nodiscard]] Status checkIndexes();
@@ -204,9 +204,9 @@ class Segment {
   OffsetIndex offsets_;
   TimeIndex times_;
   TransactionIndex aborted_;
-  std::optional<std::int64_t> firstTimestamp_;   ///< the first batch's timestamp, from which segment.ms is measured
-  std::optional<TimestampOffset> largest_;       ///< loaded from the time index when needed
-  std::array<BatchPlace, kRecent> recent_ = {};  ///< the latest batches, cached for readers at the tail
+  std::optional<std::int64_t> firstTimestamp_;      ///< the first batch's timestamp, from which segment.ms is measured
+  std::optional<TimestampOffset> largest_;          ///< loaded from the time index when needed
+  std::array<BatchLocation, kRecent> recent_ = {};  ///< the latest batches, cached for readers at the tail
   std::size_t recentCount_ = 0;
 };
 
