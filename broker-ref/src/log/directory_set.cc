@@ -42,7 +42,7 @@ Status DirectorySet::add(const std::string& path, bool holdsPartitions) {
     if (isDeleted(entry.name)) leftovers_.push_back(path + "/" + entry.name);
     const auto partition = partitionOfDirectory(entry.name);
     if (!partition) continue;
-    if (!options_.acceptsDoubles) KLAMM_TRY(checkUnique(directory, *partition));
+    if (!options_.acceptsDuplicates) KLAMM_TRY(checkUnique(directory, *partition));
     directory.partitions.emplace(*partition, CheckpointedOffsets());
   }
   if (!directory.cleanShutdown && !directory.partitions.empty())

@@ -55,8 +55,8 @@ class DirectorySet {
   struct Options {
     Disk* disk = nullptr;
     Log log = {};
-    std::string bootId = {};      ///< see LogManager::Options
-    bool acceptsDoubles = false;  ///< see LogManager::Options
+    std::string bootId = {};         ///< see LogManager::Options
+    bool acceptsDuplicates = false;  ///< see LogManager::Options
   };
   /// Creates, locks and lists the directories. An empty `metadataPath` stands for the first of `paths`.
   [[nodiscard]] static Result<DirectorySet> open(const Options& options, const std::vector<std::string>& paths,

@@ -20,8 +20,10 @@ constexpr const char* kAssignment = "/.klamm_assigned";
 // --- start -----------------------------------------------------------------------------------------------------------
 
 Result<std::unique_ptr<LogManager>> LogManager::open(const Options& options) {
-  const DirectorySet::Options how{
-      .disk = options.disk, .log = options.log, .bootId = options.bootId, .acceptsDoubles = options.acceptsDoubles};
+  const DirectorySet::Options how{.disk = options.disk,
+                                  .log = options.log,
+                                  .bootId = options.bootId,
+                                  .acceptsDuplicates = options.acceptsDuplicates};
   KLAMM_TRY_ASSIGN(DirectorySet directories, DirectorySet::open(how, options.directories, options.metadataDirectory));
   return std::unique_ptr<LogManager>(new LogManager(options, std::move(directories)));
 }
@@ -176,7 +178,7 @@ LogDirectory* LogManager::holderOfUnused(const TopicPartition& partition) {
   return nullptr;
 }
 
-std::vector<TopicPartition> LogManager::doubles() {
+std::vector<TopicPartition> LogManager::duplicatePartitions() {
   std::vector<TopicPartition> all;
   if (directories().size() == 1) return all;
   for (const auto& [partition, open] : logs_)

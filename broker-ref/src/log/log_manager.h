@@ -47,7 +47,7 @@ class LogManager {
     std::string bootId = {};  ///< identifies this boot of the machine; empty if unknown
     /// If true, a partition may exist in two log directories; the assigned one is used. In a cluster, a replica may
     /// have been copied again while its first one was offline.
-    bool acceptsDoubles = false;
+    bool acceptsDuplicates = false;
   };
   /// Creates and locks the directories and reads their checkpoints. Changes nothing else and opens no partitions. Fails
   /// if another process holds a lock.
@@ -73,7 +73,7 @@ class LogManager {
   /// deleted. Otherwise renames it to "NAME.<uuid>-stray", as Apache Kafka does.
   [[nodiscard]] Status discard(const TopicPartition& partition, Executor& worker);
   /// Returns open partitions that also have a partition directory in another log directory, for discard().
-  [[nodiscard]] std::vector<TopicPartition> doubles();
+  [[nodiscard]] std::vector<TopicPartition> duplicatePartitions();
   /// Returns all partition directories, open or not. Startup checks them against the metadata.
   [[nodiscard]] std::vector<TopicPartition> partitionsOnDisk() const;
   /// Returns the id of the log directory that holds the partition. Prefers one with the right topic id, then the

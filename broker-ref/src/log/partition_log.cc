@@ -293,7 +293,7 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   return LogLoader::restoreProducers(*this);
 }
 
-Executor::Job PartitionLog::syncCut() const {
+Executor::Job PartitionLog::syncTruncation() const {
   Segment& last = *segments_.rbegin()->second;
   std::vector<std::string> changed{last.paths().front(), directory_};
   if (last.aborted().hasFile()) changed.insert(changed.begin(), last.aborted().path());

@@ -110,7 +110,7 @@ class PartitionLog {
   /// its start offset becomes empty and starts there.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
   /// Returns the job that makes a truncation durable. Until it has run, a loss of power may mix old records with new.
-  [[nodiscard]] Executor::Job syncCut() const;
+  [[nodiscard]] Executor::Job syncTruncation() const;
   /// Drops everything and starts again at `offset`. Fails without a change unless it is from 0 to kMaxOffset.
   [[nodiscard]] Status truncateFullyAndStartAt(std::int64_t offset);
   /// Hides everything below `offset` (DeleteRecords and retention).

@@ -42,7 +42,7 @@ Status LogDirectories::open(std::vector<std::string> directories, const std::str
                                .random = &options_.random,
                                .log = options_.log,
                                .bootId = options_.bootId,
-                               .acceptsDoubles = !isSoleVoter_};
+                               .acceptsDuplicates = !isSoleVoter_};
   if (std::find(directories.begin(), directories.end(), metadataPath) == directories.end())
     directories.push_back(metadataPath);
   KLAMM_TRY(log::checkStorage(options_.disk, directories, nodeId_));

@@ -80,10 +80,11 @@ class MetadataLog final : public QuorumLog {
   [[nodiscard]] Result<std::int64_t> append(const std::vector<Buffer>& values, std::int32_t epoch);
   /// Appends batches from the leader of `epoch`. If they do not continue the log, stores nothing (CorruptMessage).
   [[nodiscard]] Status appendFetched(const Buffer& batches, std::int32_t epoch);
-  /// Truncates the log. Run the syncCut() job before appending, or a power loss could leave old records after new ones.
+  /// Truncates the log. Run the syncTruncation() job before appending, or a power loss could leave old records after
+  /// new ones.
   [[nodiscard]] Status truncateTo(std::int64_t offset);
   /// Returns the job that makes the truncation durable.
-  [[nodiscard]] Executor::Job syncCut() const { return log_->syncCut(); }
+  [[nodiscard]] Executor::Job syncTruncation() const { return log_->syncTruncation(); }
   /// Reads whole batches from `offset`. Always includes the first, even if it exceeds `maxBytes`.
   [[nodiscard]] Result<BufferChain> read(std::int64_t offset, std::size_t maxBytes);
 
@@ -106,7 +107,7 @@ class MetadataLog final : public QuorumLog {
   /// Checks the stored snapshot, makes it durable and returns its voters. Fails with CorruptMessage if the snapshot is
   /// incomplete or damaged. Threading: the worker.
   [[nodiscard]] Result<VoterSet> completeSnapshot(const LogEnd& snapshot) const;
-  /// Restarts the log at the snapshot's end. Follow it with syncCut().
+  /// Restarts the log at the snapshot's end. Follow it with syncTruncation().
   [[nodiscard]] Status startAfter(const LogEnd& snapshot, VoterSet voters);
 
   /// Syncs all appended records on this thread.

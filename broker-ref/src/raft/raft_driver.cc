@@ -51,7 +51,7 @@ Status RaftDriver::start() {
   // If the previous process was killed, its unsynced changes are readable but not durable, so sync them first. A sole
   // voter can skip the first sync, since no other node relies on its state.
   const bool isAlone = core_.isSoleVoter() && !core_.voterSet().isDynamic();
-  if (!isAlone) KLAMM_TRY(log_.syncCut()());
+  if (!isAlone) KLAMM_TRY(log_.syncTruncation()());
   // The files of an empty log are synced below, together with the first records.
   if (!isAlone || log_.end().offset > 0) KLAMM_TRY(log_.syncNow());
   Error failure;
@@ -199,7 +199,7 @@ void RaftDriver::perform(const Truncate& cut) {
     return;
   }
   steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
-  waitForDisk(log_.syncCut());
+  waitForDisk(log_.syncTruncation());
 }
 
 void RaftDriver::perform(const Committed& committed) {
@@ -405,7 +405,7 @@ void RaftDriver::completeSnapshot(const LogEnd& snapshot) {
       return;
     }
     steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
-    waitForDisk(log_.syncCut());
+    waitForDisk(log_.syncTruncation());
   }));
   waitForDisk([log = &log_, snapshot, voters]() -> Status {
     *voters = log->completeSnapshot(snapshot);

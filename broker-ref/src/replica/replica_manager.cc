@@ -218,7 +218,7 @@ void ReplicaManager::takeOffline(const std::vector<TopicPartition>& partitions) 
 }
 
 void ReplicaManager::discardStrays(const std::function<bool(const TopicPartition&)>& isKnown) {
-  std::vector<TopicPartition> strays = logs_.doubles();
+  std::vector<TopicPartition> strays = logs_.duplicatePartitions();
   for (TopicPartition& partition : logs_.partitionsOnDisk())
     if (!isKnown(partition)) strays.push_back(std::move(partition));
   for (const auto& [partition, directory] : logs_.lostPartitions())

@@ -69,7 +69,7 @@ void expectRewriteSurvives(std::int64_t cut, bool isFull, std::uint64_t seed) {
   ASSERT_TRUE(disk.sync(above));
 
   ASSERT_TRUE(isFull ? log->truncateFullyAndStartAt(cut) : log->truncateTo(cut));
-  ASSERT_TRUE(log->syncCut()());
+  ASSERT_TRUE(log->syncTruncation()());
   ASSERT_FALSE(log->appendAsLeader(batchOf({}), {.leaderEpoch = 1, .nowMillis = kNow}).error);
   ASSERT_TRUE(log->flush());
   log.reset();
