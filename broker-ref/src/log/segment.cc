@@ -137,19 +137,20 @@ std::int64_t Segment::shallowOffsetOfLargestTimestamp() {
   return largest_->offset;
 }
 
-void Segment::note(const BatchLocation& place) {
-  recent_[recentCount_ % kRecent] = place;
+void Segment::cacheRecent(const BatchLocation& location) {
+  recent_[recentCount_ % kRecent] = location;
   ++recentCount_;
 }
 
-void Segment::indexBatch(const BatchLocation& place) {
-  if (place.maxTimestamp > largest_->timestamp) largest_ = TimestampOffset{place.maxTimestamp, place.lastOffset};
+void Segment::indexBatch(const BatchLocation& location) {
+  if (location.maxTimestamp > largest_->timestamp)
+    largest_ = TimestampOffset{location.maxTimestamp, location.lastOffset};
   if (bytesSinceIndexEntry_ > indexIntervalBytes_) {
-    offsets_.append(place.lastOffset, place.position);
+    offsets_.append(location.lastOffset, location.position);
     times_.maybeAppend(largest_->timestamp, largest_->offset);
     bytesSinceIndexEntry_ = 0;
   }
-  bytesSinceIndexEntry_ += place.size;
+  bytesSinceIndexEntry_ += location.size;
 }
 
 Status Segment::append(std::span<const BytesView> pieces, std::span<BatchLocation> batches, bool& broken) {
@@ -165,7 +166,7 @@ Status Segment::append(std::span<const BytesView> pieces, std::span<BatchLocatio
     batch.position = static_cast<std::uint32_t>(size_);
     size_ += batch.size;
     indexBatch(batch);
-    note(batch);
+    cacheRecent(batch);
   }
   return {};
 }
@@ -173,8 +174,8 @@ Status Segment::append(std::span<const BytesView> pieces, std::span<BatchLocatio
 Result<std::optional<BatchLocation>> Segment::find(std::int64_t offset) {
   const std::size_t kept = std::min(recentCount_, kRecent);
   for (std::size_t i = 0; i < kept; ++i) {
-    const BatchLocation& place = recent_[i];
-    if (place.baseOffset <= offset && offset <= place.lastOffset) return place;
+    const BatchLocation& location = recent_[i];
+    if (location.baseOffset <= offset && offset <= location.lastOffset) return location;
   }
   KLAMM_TRY(checkIndexes());
   const OffsetPosition entry = offsets_.lookup(offset);
@@ -236,10 +237,10 @@ Result<ChainPart> Segment::range(std::uint64_t position, std::uint64_t length) {
   return ChainPart(Buffer::adopt(std::move(bytes)));
 }
 
-Result<record::RecordBatchView> Segment::readBatch(const BatchLocation& place) {
+Result<record::RecordBatchView> Segment::readBatch(const BatchLocation& location) {
   KLAMM_TRY_ASSIGN(const auto open, file());
-  std::vector<std::byte> bytes(place.size);
-  KLAMM_TRY_ASSIGN(const std::size_t got, open->readAt(place.position, bytes));
+  std::vector<std::byte> bytes(location.size);
+  KLAMM_TRY_ASSIGN(const std::size_t got, open->readAt(location.position, bytes));
   bytes.resize(got);
   return record::RecordBatchView::parse(Buffer::adopt(std::move(bytes)));
 }
@@ -354,11 +355,11 @@ Result<Segment::CheckResult> Segment::check(const std::function<void(const Batch
     const bool inRange = header.baseOffset >= next && header.lastOffsetDelta >= 0 &&
                          header.baseOffset - baseOffset_ <= kMaxOffsets - header.lastOffsetDelta;
     if (!inRange || !scanner.crcMatches()) break;
-    BatchLocation place = (*found)->location();
-    if (place.position == 0) firstTimestamp_ = place.maxTimestamp;
-    indexBatch(place);
+    BatchLocation location = (*found)->location();
+    if (location.position == 0) firstTimestamp_ = location.maxTimestamp;
+    indexBatch(location);
     next = header.nextOffset();
-    result.good += place.size;
+    result.good += location.size;
     visit(header);
   }
   indexesChecked_ = true;

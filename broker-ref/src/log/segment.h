@@ -114,7 +114,7 @@ class Segment {
   [[nodiscard]] Result<std::uint64_t> endWithBatch(const BatchLocation& first, std::uint64_t length);
   /// Returns [position, position + length) as a file range. If the file has no descriptor, reads the bytes into memory.
   [[nodiscard]] Result<ChainPart> range(std::uint64_t position, std::uint64_t length);
-  [[nodiscard]] Result<record::RecordBatchView> readBatch(const BatchLocation& place);
+  [[nodiscard]] Result<record::RecordBatchView> readBatch(const BatchLocation& location);
   /// Returns the first record at or after `timestamp` whose offset is at least `from`.
   [[nodiscard]] Result<std::optional<TimestampAndOffset>> findTimestamp(std::int64_t timestamp, std::int64_t from);
   /// Returns the last offset of the batch with the largest timestamp.
@@ -177,8 +177,8 @@ class Segment {
  private:
   static constexpr std::size_t kRecent = 16;
 
-  void note(const BatchLocation& place);
-  void indexBatch(const BatchLocation& place);
+  void cacheRecent(const BatchLocation& location);
+  void indexBatch(const BatchLocation& location);
   [[nodiscard]] std::string path(std::string_view extension) const;
   /// Checks the indexes before first use, and rebuilds them if missing or implausible.
   [[nodiscard]] Status checkIndexes();
