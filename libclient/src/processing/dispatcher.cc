@@ -80,7 +80,7 @@ void Dispatcher::startUntil(BootTime limit) {
   wakeThreads();
 }
 
-Counts Dispatcher::counts() const {
+SchedulerCounts Dispatcher::counts() const {
   const MutexLock lock(mutex_);
   return scheduler_.counts();
 }
@@ -128,15 +128,15 @@ bool Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const st
   bool warns = false;
   {
     const MutexLock lock(mutex_);
-    const Scheduler::Next next = scheduler_.fail(pending, outcome, now);
-    const bool endsRun = next == Scheduler::Next::GiveUp && !failure_;
-    if (next == Scheduler::Next::GiveUp && outcome.verdict == detail::Verdict::Blocked)
+    const Scheduler::FailureAction next = scheduler_.fail(pending, outcome, now);
+    const bool endsRun = next == Scheduler::FailureAction::GiveUp && !failure_;
+    if (next == Scheduler::FailureAction::GiveUp && outcome.verdict == detail::Verdict::Blocked)
       abortLocked(cause);
-    else if (next == Scheduler::Next::GiveUp)
+    else if (next == Scheduler::FailureAction::GiveUp)
       abortLocked(
           processingException(pending, failure + "; set a dead-letter topic to continue past such records", cause));
     wakeThreads();
-    if (next != Scheduler::Next::Retry || isStopping()) return endsRun;
+    if (next != Scheduler::FailureAction::Retry || isStopping()) return endsRun;
     warns = now >= nextWarning_;
     if (warns) nextWarning_ = now + kWarningInterval;
   }
@@ -147,22 +147,22 @@ bool Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const st
   return false;
 }
 
-std::optional<Forward> Dispatcher::nextForward() {
+std::optional<FailedRecord> Dispatcher::nextForward() {
   const MutexLock lock(mutex_);
   while (!isClosed_ && !scheduler_.canForward()) hasForward_.wait(mutex_);
   if (isClosed_) return std::nullopt;
-  Forward forward = scheduler_.startForward();
+  FailedRecord failed = scheduler_.startForward();
   wakeThreads();
-  return forward;
+  return failed;
 }
 
-void Dispatcher::forwarded(const Forward& forward, const std::string& topic, const Error& error) {
-  PendingRecord& pending = *forward.pending;
-  const bool isDeadLetter = forward.retry == nullptr;
-  if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(pending, forward.outcome), topic);
+void Dispatcher::forwarded(const FailedRecord& failed, const std::string& topic, const Error& error) {
+  PendingRecord& pending = *failed.pending;
+  const bool isDeadLetter = failed.retry == nullptr;
+  if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(pending, failed.outcome), topic);
   const MutexLock lock(mutex_);
-  if (scheduler_.forwarded(pending, isDeadLetter, !error) == Scheduler::Next::GiveUp) {
-    std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(pending, forward.outcome),
+  if (scheduler_.forwarded(pending, isDeadLetter, !error) == Scheduler::FailureAction::GiveUp) {
+    std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(pending, failed.outcome),
                                       topic, client::causeOf(error));
     abortLocked(processingException(pending, std::move(message), exceptionOf(error)));
   }

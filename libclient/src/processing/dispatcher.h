@@ -31,7 +31,7 @@ class Dispatcher {
   void rearm() KLAMM_EXCLUDES(mutex_);
   /// Lets handlers start until this time. The workers check it, because the whole process may have been suspended.
   void startUntil(BootTime limit) KLAMM_EXCLUDES(mutex_);
-  [[nodiscard]] Counts counts() const KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] SchedulerCounts counts() const KLAMM_EXCLUDES(mutex_);
 
   /// Reports that `succeeded` has finished, unless it is null, and waits for the next record. Returns null on close().
   [[nodiscard]] PendingRecord* nextWork(PendingRecord* succeeded) KLAMM_EXCLUDES(mutex_);
@@ -43,8 +43,8 @@ class Dispatcher {
   /// Reports any result. `cause` is the handler's exception, if it threw one. Returns true if the run fails with it.
   bool report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
   /// Waits for a record to forward. Returns nothing on close().
-  [[nodiscard]] std::optional<Forward> nextForward() KLAMM_EXCLUDES(mutex_);
-  void forwarded(const Forward& forward, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] std::optional<FailedRecord> nextForward() KLAMM_EXCLUDES(mutex_);
+  void forwarded(const FailedRecord& failed, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);
 
   /// Starts no further handler, and sets the time to abandon the others. Safe to call from a signal handler.
   void stop(std::optional<Millis> timeout) noexcept;

@@ -7,20 +7,20 @@ namespace klamm::processing {
 
 void runForwarder(Dispatcher& dispatcher, detail::ProducerBackend& producer, const Settings& settings,
                   const Clock& clock) {
-  while (const std::optional<Forward> forward = dispatcher.nextForward()) {
-    const PendingRecord& pending = *forward->pending;
+  while (const std::optional<FailedRecord> failed = dispatcher.nextForward()) {
+    const PendingRecord& pending = *failed->pending;
     const BytesRecord record =
         pending.record.view(pending.assignment->partition.partition, pending.assignment->stage->isRetry());
     const FailureReport failure{.group = settings.group,
                                 .attempts = pending.attempts,
-                                .exceptionType = forward->outcome.exceptionType,
-                                .message = forward->outcome.message};
-    const Stage* retry = forward->retry;
+                                .exceptionType = failed->outcome.exceptionType,
+                                .message = failed->outcome.message};
+    const Stage* retry = failed->retry;
     const std::string& topic = retry != nullptr ? retry->topic : settings.options.deadLetterTopic;
     const std::int64_t now = clock.wallMillis();  // with its old timestamp, retention could delete the record at once
     const HeaderList headers = retry != nullptr ? retryHeaders(record, failure, now + retry->delay.count())
                                                 : deadLetterHeaders(record, failure, settings.options.springHeaders);
-    const auto done = [&dispatcher, &topic, sent = *forward](const RecordMetadata&, const Error& error) {
+    const auto done = [&dispatcher, &topic, sent = *failed](const RecordMetadata&, const Error& error) {
       dispatcher.guarded([&] { dispatcher.forwarded(sent, topic, error); });
     };
     const Error refused = producer.send(

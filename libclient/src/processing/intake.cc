@@ -13,19 +13,19 @@ Millis timeUntilDue(std::int64_t dueMillis, std::int64_t nowMillis, Millis delay
   return Millis(std::clamp<std::int64_t>(dueMillis, nowMillis, nowMillis + delay.count()) - nowMillis);
 }
 
-void Intake::enter(const TopicPartition& partition) {
+void RecordCopier::enter(const TopicPartition& partition) {
   partition_ = partition;
   const auto stage = stages_.find(partition.topic);
   stage_ = stage != stages_.end() ? stage->second.get() : nullptr;
   topicHash_ = std::hash<std::string_view>()(partition.topic);
   dispatcher_.with([&](Scheduler& scheduler) {
-    room_ = scheduler.room(partition);
+    capacity_ = scheduler.capacity(partition);
     return scheduler.takeRemoved();  // frees that room, outside the lock
   });
-  room_.totalBytes -= bytes_;
+  capacity_.totalBytes -= bytes_;
 }
 
-std::uint64_t Intake::laneOf(const detail::RawRecord& raw) const noexcept {
+std::uint64_t RecordCopier::laneOf(const detail::RawRecord& raw) const noexcept {
   if (ordering_ == Ordering::None || (ordering_ == Ordering::Key && raw.keySize < 0)) return PendingRecord::kNoLane;
   const std::uint64_t within = ordering_ == Ordering::Partition
                                    ? static_cast<std::uint64_t>(partition_.partition)
@@ -33,7 +33,7 @@ std::uint64_t Intake::laneOf(const detail::RawRecord& raw) const noexcept {
   return std::max<std::uint64_t>(topicHash_ + within, 1);
 }
 
-void Intake::setDue(PendingRecord& pending, const detail::RawRecord& raw) const {
+void RecordCopier::setDue(PendingRecord& pending, const detail::RawRecord& raw) const {
   const std::int64_t now = clock_.wallMillis();
   std::int64_t due = (raw.timestamp < 0 ? now : std::min(raw.timestamp, now)) + stage_->delay.count();
   if (stage_->isRetry()) {
@@ -44,15 +44,15 @@ void Intake::setDue(PendingRecord& pending, const detail::RawRecord& raw) const 
   if (const Millis wait = timeUntilDue(due, now, stage_->delay); wait > Millis(0)) pending.due = clock_.now() + wait;
 }
 
-std::int32_t Intake::decode(const TopicPartition& partition, const detail::RecordRun& run,
-                            const std::shared_ptr<const void>&, std::size_t index) {
+std::int32_t RecordCopier::decode(const TopicPartition& partition, const detail::RecordRun& run,
+                                  const std::shared_ptr<const void>&, std::size_t index) {
   records_.resize(index);
   if (index == 0 || partition != partition_) enter(partition);
   const std::byte* at = run.first;
   for (std::int32_t taken = 0; taken < run.count; ++taken) {
     const detail::RawRecord raw = detail::decodeRecord(run, at);
     const std::int64_t bytes = (raw.end - at) + std::ssize(partition.topic) + PendingRecord::kOverhead;
-    if (!room_.fits(bytes)) {
+    if (!capacity_.fits(bytes)) {
       refused_.emplace(partition, bytes);
       return taken;
     }
@@ -62,14 +62,14 @@ std::int32_t Intake::decode(const TopicPartition& partition, const detail::Recor
     pending.bytes = bytes;
     pending.lane = laneOf(raw);
     if (stage_->delay > Millis(0) || stage_->isRetry()) setDue(pending, raw);
-    room_.take(bytes);
+    capacity_.take(bytes);
     bytes_ += bytes;
     at = raw.end;
   }
   return run.count;
 }
 
-std::optional<TopicPartition> Intake::admit(const detail::FetchedRecords& fetched, const Log& log) {
+std::optional<TopicPartition> RecordCopier::admit(const detail::FetchedRecords& fetched, const Log& log) {
   for (const detail::PartitionRun& run : fetched.partitions) {
     std::list<PendingRecord> own;
     for (std::size_t i = 0; i < run.count; ++i) own.splice(own.end(), records_, records_.begin());

@@ -21,9 +21,9 @@ namespace klamm::processing {
 
 /// Takes the place of a deserializer in one poll(), so the consumer's position stops at the first record that does not
 /// fit. Threading: the polling thread.
-class Intake final : public detail::RecordDecoder {
+class RecordCopier final : public detail::RecordDecoder {
  public:
-  Intake(Dispatcher& dispatcher, const Stages& stages, Ordering ordering, const Clock& clock)
+  RecordCopier(Dispatcher& dispatcher, const Stages& stages, Ordering ordering, const Clock& clock)
       : dispatcher_(dispatcher), stages_(stages), ordering_(ordering), clock_(clock) {}
 
   [[nodiscard]] std::int32_t decode(const TopicPartition& partition, const detail::RecordRun& run,
@@ -48,7 +48,7 @@ class Intake final : public detail::RecordDecoder {
   TopicPartition partition_;
   const Stage* stage_ = nullptr;
   std::uint64_t topicHash_ = 0;
-  Room room_;
+  Capacity capacity_;
 };
 
 }  // namespace klamm::processing

@@ -162,10 +162,10 @@ TimePoint Processor::grantFetch(TimePoint now) {
 }
 
 Error Processor::poll(TimePoint until) {
-  Intake intake(*dispatcher_, stages_, settings_.options.ordering, clock_);
+  RecordCopier copier(*dispatcher_, stages_, settings_.options.ordering, clock_);
   detail::FetchedRecords fetched;
-  const Error error = consumer_->poll(millisUntil(until, clock_.now()), fetched, {.decoder = &intake});
-  const std::optional<TopicPartition> full = intake.admit(fetched, log_);
+  const Error error = consumer_->poll(millisUntil(until, clock_.now()), fetched, {.decoder = &copier});
+  const std::optional<TopicPartition> full = copier.admit(fetched, log_);
   const bool isRefusal = error.code() == ErrorCode::SerializationFailed;
   if (error && !isRefusal && error.code() != ErrorCode::Wakeup) return error;
   return full ? pause(*full) : Error();
@@ -188,23 +188,24 @@ Error Processor::commitAsync(TimePoint now) {
     return {};
   }
   nextCommit_ = TimePoint::max();
-  return consumer_->commitAsync(std::move(commit.offsets),
-                                [this, marks = std::move(commit.marks)](const OffsetMap& offsets, const Error& error) {
-                                  onCommit(offsets, marks, error);
-                                });
+  return consumer_->commitAsync(std::move(commit.offsets), [this, progress = std::move(commit.progress)](
+                                                               const OffsetMap& offsets, const Error& error) {
+    onCommit(offsets, progress, error);
+  });
 }
 
 void Processor::reportSlowHandlers(TimePoint now) {
   if (now < nextHandlerCheck_) return;
   nextHandlerCheck_ = now + kHandlerCheckInterval;
   const Error cause(ErrorCode::None, "its handler has not finished, so no later offset is committed");
-  for (const auto& [partition, offset] : dispatcher_->with([](Scheduler& scheduler) { return scheduler.holdUps(); }))
+  for (const auto& [partition, offset] :
+       dispatcher_->with([](Scheduler& scheduler) { return scheduler.blockingOffsets(); }))
     offset < 0 ? handlers_.succeed(partition, now) : handlers_.fail(partition, cause, now, {.offset = offset});
 }
 
-void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Mark>& marks, const Error& error) {
+void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Progress>& progress, const Error& error) {
   if (!error) {
-    dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(marks); });
+    dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(progress); });
     static_cast<void>(consumer_->releaseResets(offsets));  // fails only if the consumer has failed or is closed
   } else if (!error.retriable() && !isCausedByRebalance(error)) {
     dispatcher_->abort(exceptionOf(error));
@@ -309,7 +310,7 @@ void Processor::finish() {
 }
 
 Metrics Processor::metrics() const {
-  const Counts counts = dispatcher_->counts();
+  const SchedulerCounts counts = dispatcher_->counts();
   const std::pair<const char*, std::int64_t> values[] = {{"records-in-flight", counts.running},
                                                          {"records-buffered", counts.buffered},
                                                          {"records-waiting", counts.waiting},

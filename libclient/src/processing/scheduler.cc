@@ -85,7 +85,7 @@ std::vector<std::stop_source> Scheduler::abandon() {
   std::vector<std::stop_source> stops;
   stops.reserve(current_.size());
   counts_.abandoned += std::exchange(activeInDraining_, 0);
-  std::erase_if(failed_, [](const Forward& one) { return one.pending->assignment->isDraining; });
+  std::erase_if(failed_, [](const FailedRecord& one) { return one.pending->assignment->isDraining; });
   std::erase_if(resumed_, [this](const TopicPartition& one) { return find(one)->isDraining; });
   for (auto at = current_.begin(); at != current_.end();) {
     Assignment& assignment = *(at++)->second;
@@ -106,7 +106,7 @@ std::vector<std::stop_source> Scheduler::abandon() {
 
 // ---- input ----------------------------------------------------------------------------------------------------------
 
-Room Scheduler::room(const TopicPartition& partition) const {
+Capacity Scheduler::capacity(const TopicPartition& partition) const {
   const Assignment* assignment = find(partition);
   if (assignment == nullptr) return {};
   const std::int64_t share = sumOfShares(options_) / std::ssize(current_);
@@ -141,11 +141,11 @@ std::int64_t Scheduler::admit(const TopicPartition& partition, std::int64_t from
 }
 
 bool Scheduler::pauseIfFull(const TopicPartition& partition, std::int64_t bytes) {
-  const Room left = room(partition);
+  const Capacity left = capacity(partition);
   Assignment* assignment = find(partition);
   if (left.fits(bytes) || assignment == nullptr) return !left.fits(bytes);
   if (!assignment->paused) ++counts_.paused;
-  assignment->paused = Assignment::LowWater{.refusedBytes = bytes};
+  assignment->paused = Assignment::ResumeThreshold{.refusedBytes = bytes};
   if (!left.hasBytes(bytes)) assignment->paused->bytes = assignment->bytes / 2;
   if (left.records <= 0) assignment->paused->uncommitted = options_.maxUncommittedRecords / 2;
   return true;
@@ -190,7 +190,7 @@ void Scheduler::maybeResume(Assignment& assignment) {
 /// A partition can gain room without finishing a record: the others free the buffer, or its share grows.
 void Scheduler::reviewPause(Assignment& assignment) {
   if (!assignment.paused) return;
-  const Room left = room(assignment.partition);
+  const Capacity left = capacity(assignment.partition);
   if (left.ownBytes >= assignment.bytes && left.hasBytes(assignment.paused->refusedBytes))
     assignment.paused->bytes = INT64_MAX;
   maybeResume(assignment);
@@ -318,20 +318,20 @@ void Scheduler::putBack(PendingRecord& pending) {
   release(pending);
 }
 
-Scheduler::Next Scheduler::retryAfter(PendingRecord& pending, Duration pause, TimePoint now) {
+Scheduler::FailureAction Scheduler::retryAfter(PendingRecord& pending, Duration pause, TimePoint now) {
   now_ = std::max(now_, now);
   pending.due = now + pause;
   ++counts_.retries;
   deactivate(*pending.assignment);
   release(pending);
-  return Next::Retry;
+  return FailureAction::Retry;
 }
 
-Scheduler::Next Scheduler::fail(PendingRecord& pending, const Outcome& outcome, TimePoint now) {
+Scheduler::FailureAction Scheduler::fail(PendingRecord& pending, const Outcome& outcome, TimePoint now) {
   Assignment& assignment = *pending.assignment;
   if (assignment.isAbandoned) {
     succeed(pending);  // only frees it
-    return Next::Ignore;
+    return FailureAction::Ignore;
   }
   --counts_.running;
   if (outcome.verdict == detail::Verdict::Postponed) {
@@ -347,31 +347,31 @@ Scheduler::Next Scheduler::fail(PendingRecord& pending, const Outcome& outcome, 
   const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;
   if (outcome.verdict == detail::Verdict::Blocked || (retry == nullptr && options_.deadLetterTopic.empty())) {
     deactivate(assignment);
-    return Next::GiveUp;
+    return FailureAction::GiveUp;
   }
   failed_.push_back({&pending, retry, outcome});
-  return retry != nullptr ? Next::Retry : Next::DeadLetter;
+  return retry != nullptr ? FailureAction::Retry : FailureAction::DeadLetter;
 }
 
 bool Scheduler::canForward() const noexcept { return !failed_.empty() && forwardingBytes_ < kMaxForwardingBytes; }
 
-Forward Scheduler::startForward() {
-  Forward forward = std::move(failed_.front());
+FailedRecord Scheduler::startForward() {
+  FailedRecord failed = std::move(failed_.front());
   failed_.pop_front();
-  PendingRecord::kStates.move(forward.pending->state, PendingRecord::State::Forwarding);
-  forwardingBytes_ += forward.pending->bytes;
-  return forward;
+  PendingRecord::kStates.move(failed.pending->state, PendingRecord::State::Forwarding);
+  forwardingBytes_ += failed.pending->bytes;
+  return failed;
 }
 
-Scheduler::Next Scheduler::forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored) {
+Scheduler::FailureAction Scheduler::forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored) {
   forwardingBytes_ -= pending.bytes;
   if (isStored || pending.assignment->isAbandoned) {
     finish(pending, isDeadLetter ? counts_.deadLetters : counts_.retryTopicRecords);
-    return Next::Ignore;
+    return FailureAction::Ignore;
   }
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Failed);
   deactivate(*pending.assignment);
-  return Next::GiveUp;
+  return FailureAction::GiveUp;
 }
 
 // ---- commits --------------------------------------------------------------------------------------------------------
@@ -394,23 +394,23 @@ Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& reset
     const std::int64_t sequence = assignment->sentSequence = firstUnfinished(*assignment);
     const bool isReset = offset.offset == position.offset && resets.contains(partition);
     if (!isReset && offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
-    commit.marks.push_back({assignment->number, sequence, offset.offset});
+    commit.progress.push_back({assignment->number, sequence, offset.offset});
     commit.offsets.emplace(partition, std::move(offset));
   }
   return commit;
 }
 
-void Scheduler::committed(const std::vector<Commit::Mark>& marks) {
-  for (const Commit::Mark& mark : marks) {
-    const auto found = assignments_.find(mark.assignment);
+void Scheduler::committed(const std::vector<Commit::Progress>& progress) {
+  for (const Commit::Progress& entry : progress) {
+    const auto found = assignments_.find(entry.assignment);
     if (found == assignments_.end() || found->second.isAbandoned) continue;
-    found->second.committedSequence = mark.sequence;
-    found->second.committedOffset = mark.offset;
+    found->second.committedSequence = entry.sequence;
+    found->second.committedOffset = entry.offset;
     maybeResume(found->second);
   }
 }
 
-std::vector<std::pair<TopicPartition, std::int64_t>> Scheduler::holdUps() const {
+std::vector<std::pair<TopicPartition, std::int64_t>> Scheduler::blockingOffsets() const {
   std::vector<std::pair<TopicPartition, std::int64_t>> offsets;
   for (const auto& [partition, assignment] : current_) {
     const auto& unfinished = assignment->unfinished;
@@ -420,8 +420,8 @@ std::vector<std::pair<TopicPartition, std::int64_t>> Scheduler::holdUps() const 
   return offsets;
 }
 
-Counts Scheduler::counts() const noexcept {
-  Counts counts = counts_;
+SchedulerCounts Scheduler::counts() const noexcept {
+  SchedulerCounts counts = counts_;
   counts.waiting = std::ssize(timers_);
   counts.assigned = std::ssize(current_);
   return counts;

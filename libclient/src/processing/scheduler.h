@@ -39,12 +39,12 @@ struct Assignment {
   std::int64_t active = 0;  ///< records that are running, or on their way to another topic
 
   /// While the partition is paused: it resumes when its bytes and uncommitted records have fallen this low.
-  struct LowWater {
+  struct ResumeThreshold {
     std::int64_t bytes = INT64_MAX;
     std::int64_t uncommitted = INT64_MAX;
     std::int64_t refusedBytes = 0;  ///< the size of the record that did not fit
   };
-  std::optional<LowWater> paused = {};
+  std::optional<ResumeThreshold> paused = {};
 
   /// How many records had finished at `progressAt`, when grantFetch() last saw enough progress.
   std::int64_t finished = -1;
@@ -61,7 +61,7 @@ struct Assignment {
 };
 
 /// What a partition may still add to the buffer. Threading: value type.
-struct Room {
+struct Capacity {
   std::int64_t records = 0;
   std::int64_t ownBytes = 0;    ///< left of its share, which the last record may exceed
   std::int64_t totalBytes = 0;  ///< left for all partitions
@@ -87,24 +87,24 @@ struct FetchGrant {
 
 /// Offsets to commit, and what to note when that has succeeded. Threading: value type.
 struct Commit {
-  struct Mark {
+  struct Progress {
     std::uint64_t assignment = 0;
     std::int64_t sequence = 0;
     std::int64_t offset = 0;
   };
   OffsetMap offsets = {};
-  std::vector<Mark> marks = {};
+  std::vector<Progress> progress = {};
 };
 
 /// A failed record to send on. Threading: value type.
-struct Forward {
+struct FailedRecord {
   PendingRecord* pending = nullptr;
   const Stage* retry = nullptr;  ///< null for a dead letter
   Outcome outcome = {};
 };
 
 /// See ParallelConsumer::metrics(). Threading: value type.
-struct Counts {
+struct SchedulerCounts {
   std::int64_t running = 0;
   std::int64_t buffered = 0;
   std::int64_t waiting = 0;
@@ -136,7 +136,7 @@ class Scheduler {
   [[nodiscard]] std::vector<std::stop_source> abandon();
 
   // Input.
-  [[nodiscard]] Room room(const TopicPartition& partition) const;
+  [[nodiscard]] Capacity capacity(const TopicPartition& partition) const;
   /// Adds the records that moved the consumer's position from `from` to `to`. Returns the previous `to`, or -1.
   std::int64_t admit(const TopicPartition& partition, std::int64_t from, std::int64_t to,
                      std::list<PendingRecord> records);
@@ -158,15 +158,15 @@ class Scheduler {
   void succeed(PendingRecord& pending);
   /// Undoes start().
   void putBack(PendingRecord& pending);
-  enum class Next : std::uint8_t { Ignore, Retry, DeadLetter, GiveUp };
+  enum class FailureAction : std::uint8_t { Ignore, Retry, DeadLetter, GiveUp };
   /// A retry is in memory or through a topic. After GiveUp, the record stays unfinished and keeps its lane.
-  [[nodiscard]] Next fail(PendingRecord& pending, const Outcome& outcome, TimePoint now);
+  [[nodiscard]] FailureAction fail(PendingRecord& pending, const Outcome& outcome, TimePoint now);
 
   // Retry and dead-letter topics. A PendingRecord stays valid from startForward() until its result.
   [[nodiscard]] bool canForward() const noexcept;
-  [[nodiscard]] Forward startForward();
+  [[nodiscard]] FailedRecord startForward();
   /// Returns GiveUp if the record was not stored and still counts.
-  [[nodiscard]] Next forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored);
+  [[nodiscard]] FailureAction forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored);
 
   // Commits.
   /// Returns true if a commit should not wait for the interval.
@@ -177,13 +177,13 @@ class Scheduler {
   /// a position must have been admitted. Also resumes those for which other partitions have made room.
   /// An offset in `resets` is returned even if it was committed before, because its topic may be a new one.
   [[nodiscard]] Commit startCommit(const OffsetMap& positions, const OffsetMap& resets = {});
-  void committed(const std::vector<Commit::Mark>& marks);
+  void committed(const std::vector<Commit::Progress>& progress);
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
   [[nodiscard]] bool takeNeedsPoll() noexcept { return std::exchange(needsPoll_, false); }
   /// Returns the offset of each partition's oldest unfinished record if its handler is running, and otherwise -1.
-  [[nodiscard]] std::vector<std::pair<TopicPartition, std::int64_t>> holdUps() const;
-  [[nodiscard]] Counts counts() const noexcept;
+  [[nodiscard]] std::vector<std::pair<TopicPartition, std::int64_t>> blockingOffsets() const;
+  [[nodiscard]] SchedulerCounts counts() const noexcept;
 
  private:
   [[nodiscard]] Assignment* find(const TopicPartition& partition) const;
@@ -191,7 +191,7 @@ class Scheduler {
   /// Returns the record that becomes the first of the lane, if any.
   [[nodiscard]] PendingRecord* leaveLane(PendingRecord& pending) noexcept;
   void release(PendingRecord& pending);
-  Next retryAfter(PendingRecord& pending, Duration pause, TimePoint now);
+  FailureAction retryAfter(PendingRecord& pending, Duration pause, TimePoint now);
   void makeReady(PendingRecord& pending);
   void deactivate(Assignment& assignment) noexcept;
   /// Removes a record that has ended, and counts it in `total` unless it was abandoned.
@@ -210,14 +210,14 @@ class Scheduler {
   std::pmr::unordered_map<std::uint64_t, PendingRecord*> laneEnds_{&laneMemory_};
   std::deque<Assignment*> turns_;       ///< those that have ready records
   std::vector<PendingRecord*> timers_;  ///< a heap of the waiting records
-  std::deque<Forward> failed_;
+  std::deque<FailedRecord> failed_;
   std::list<PendingRecord> removed_;
   std::int64_t forwardingBytes_ = 0;
   std::int64_t activeInDraining_ = 0;
   TopicPartitions resumed_;
   bool wantsCommit_ = false;
   bool needsPoll_ = false;
-  Counts counts_;
+  SchedulerCounts counts_;
 };
 
 }  // namespace klamm::processing

@@ -166,9 +166,9 @@ struct TopicCreation {
     if (!missingTopics(settings, stages, sources, found, {}).empty()) {
       KLAMM_TRY_ASSIGN(const auto configs, describeConfigs(sources, found));
       const std::vector<NewTopic> missing = missingTopics(settings, stages, sources, found, configs);
-      std::vector<NewTopic> roomy = missing;
-      for (NewTopic& topic : roomy) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
-      Status status = create(roomy);
+      std::vector<NewTopic> withSizeLimit = missing;
+      for (NewTopic& topic : withSizeLimit) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
+      Status status = create(withSizeLimit);
       if (!status && !status.error().retriable() && !dispatcher.isStopping())
         status = create(missing);  // a policy may limit the size
       KLAMM_TRY(status);

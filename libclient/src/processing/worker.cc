@@ -32,11 +32,11 @@ Outcome outcomeOf(Verdict verdict, std::string_view reason) {
 
 /// A deferred attempt ends when both its handler and its handle have a result, so a key never runs twice at once.
 /// Threading: thread-safe.
-class Deferral final : public detail::DeferredState {
+class DeferredResult final : public detail::DeferredState {
  public:
-  Deferral(std::shared_ptr<Dispatcher> dispatcher, PendingRecord& pending)
+  DeferredResult(std::shared_ptr<Dispatcher> dispatcher, PendingRecord& pending)
       : dispatcher_(std::move(dispatcher)), work_(pending) {}
-  ~Deferral() override { finish(Verdict::Failed, "the deferred attempt was destroyed without a result"); }
+  ~DeferredResult() override { finish(Verdict::Failed, "the deferred attempt was destroyed without a result"); }
 
   void finish(Verdict verdict, std::string_view reason) noexcept override {
     if (isFinished_.exchange(true)) return;
@@ -78,8 +78,8 @@ class HandlerCall final : public Attempt {
   bool isInterrupted() const noexcept override { return dispatcher_->isStopping() || stopToken().stop_requested(); }
   void reject(std::string_view reason) override { outcome_ = outcomeOf(Verdict::Rejected, reason); }
   DeferredAttempt defer() override {
-    if (!deferral_) deferral_ = std::make_shared<Deferral>(dispatcher_, work_);
-    return DeferredAttempt(deferral_);
+    if (!deferred_) deferred_ = std::make_shared<DeferredResult>(dispatcher_, work_);
+    return DeferredAttempt(deferred_);
   }
 
   /// Returns true if the handler has simply succeeded. Reports every other result.
@@ -92,8 +92,8 @@ class HandlerCall final : public Attempt {
     } catch (...) {
       noteException(Verdict::Failed, "unknown", "the handler threw something that is not a std::exception");
     }
-    if (deferral_)
-      deferral_->handlerReturned(std::move(outcome_), std::move(cause_));
+    if (deferred_)
+      deferred_->handlerReturned(std::move(outcome_), std::move(cause_));
     else if (outcome_.verdict != Verdict::Succeeded)
       dispatcher_->report(work_, outcome_, cause_);
     else
@@ -112,7 +112,7 @@ class HandlerCall final : public Attempt {
   PendingRecord& work_;
   Outcome outcome_;
   std::exception_ptr cause_;
-  std::shared_ptr<Deferral> deferral_;
+  std::shared_ptr<DeferredResult> deferred_;
 };
 
 /// Threading: one thread at a time.

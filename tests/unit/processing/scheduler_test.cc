@@ -9,7 +9,7 @@ namespace klamm::processing {
 namespace {
 
 using namespace std::chrono_literals;
-using Next = Scheduler::Next;
+using FailureAction = Scheduler::FailureAction;
 
 class Scheduling : public testing::Test {
  protected:
@@ -30,7 +30,7 @@ class Scheduling : public testing::Test {
   /// Returns the offset of the first partition.
   std::int64_t commit() {
     const Commit commit = scheduler_->startCommit(positions_);
-    scheduler_->committed(commit.marks);
+    scheduler_->committed(commit.progress);
     if (commit.offsets.contains(first)) committed_ = commit.offsets.at(first).offset;
     return committed_;
   }
@@ -63,7 +63,7 @@ TEST_F(Scheduling, TheChartMatchesTheTable) {
 TEST_F(Scheduling, ARetryHoldsBackOnlyItsKey) {
   Scheduler& scheduler = make({});
   add(first, 0, "abab");
-  EXPECT_EQ(scheduler.fail(scheduler.start(), failure, now), Next::Retry);
+  EXPECT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::Retry);
   scheduler.advance(now + 79ms);
   EXPECT_EQ(runAll(), "13");
   EXPECT_EQ(commit(), 0);
@@ -119,9 +119,9 @@ TEST_F(Scheduling, AHotKeyFillsOnlyItsPartitionsShare) {
   Scheduler& scheduler = make({.maxBufferedBytes = 900});
   add(first, 0, "aaaa");
   EXPECT_TRUE(scheduler.pauseIfFull(first, 100));
-  EXPECT_TRUE(scheduler.room(second).fits(1'000'000));
+  EXPECT_TRUE(scheduler.capacity(second).fits(1'000'000));
   add(second, 7, "bc");
-  EXPECT_TRUE(scheduler.room(second).fits(200));
+  EXPECT_TRUE(scheduler.capacity(second).fits(200));
   EXPECT_EQ(runAll(), "071823");
   EXPECT_EQ(scheduler.takeResumed(), TopicPartitions{first});
 }
@@ -130,7 +130,7 @@ TEST_F(Scheduling, AStuckRecordDoesNotKeepItsPartitionPausedWhenThereIsRoom) {
   Scheduler& scheduler = make({.maxBufferedBytes = 900});
   add(first, 0, "a");
   static_cast<void>(scheduler.start());
-  EXPECT_TRUE(scheduler.room(first).fits(600));  // more than its share
+  EXPECT_TRUE(scheduler.capacity(first).fits(600));  // more than its share
   add(second, 0, "bbbbbbbb");
   EXPECT_TRUE(scheduler.pauseIfFull(first, 100));
   runAll();
@@ -142,11 +142,11 @@ TEST_F(Scheduling, ADeadLetterIsFinishedOnlyByItsAcknowledgement) {
   Scheduler& scheduler = make({.retry = {.attempts = 1}, .deadLetterTopic = "dead"});
   add(first, 0, "aa");
   for (const bool isStored : {true, false}) {
-    ASSERT_EQ(scheduler.fail(scheduler.start(), failure, now), Next::DeadLetter);
+    ASSERT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::DeadLetter);
     PendingRecord& pending = *scheduler.startForward().pending;
     EXPECT_EQ(commit(), pending.offset);
     EXPECT_FALSE(scheduler.canStart());
-    EXPECT_EQ(scheduler.forwarded(pending, true, isStored), isStored ? Next::Ignore : Next::GiveUp);
+    EXPECT_EQ(scheduler.forwarded(pending, true, isStored), isStored ? FailureAction::Ignore : FailureAction::GiveUp);
     EXPECT_EQ(commit(), 1);
   }
 }
@@ -166,7 +166,7 @@ TEST_F(Scheduling, AResetIsCommittedOnlyAfterTheRecordsBeforeIt) {
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets.at(first).offset, 2);
   runAll();
   EXPECT_TRUE(scheduler.isAnySafe(reset));
-  scheduler.committed(scheduler.startCommit(reset, reset).marks);
+  scheduler.committed(scheduler.startCommit(reset, reset).progress);
   EXPECT_TRUE(scheduler.startCommit(reset).offsets.empty());
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets, reset) << "a second reset may be in a new topic";
 }
