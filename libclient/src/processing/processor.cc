@@ -10,7 +10,7 @@
 #include "base/process.h"
 #include "client/config/config_table.h"
 #include "processing/forwarder.h"
-#include "processing/intake.h"
+#include "processing/record_copier.h"
 #include "processing/topics.h"
 #include "processing/worker.h"
 

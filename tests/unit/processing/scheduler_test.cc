@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "processing/intake.h"
+#include "processing/record_copier.h"
 #include "support/fixtures/state_chart.h"
 
 namespace klamm::processing {

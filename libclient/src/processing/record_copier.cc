@@ -1,4 +1,4 @@
-#include "processing/intake.h"
+#include "processing/record_copier.h"
 
 #include <klamm/detail/record_decoding.h>
 
