@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "log/log_loader.h"
+#include "log/retention.h"
 #include "record/validate.h"
 
 namespace klamm::broker::log {
@@ -368,6 +369,255 @@ std::int64_t PartitionLog::setHighWatermark(std::int64_t offset) noexcept {
   producers_->transactions().onHighWatermark(highWatermark_);
   checkOffsets();
   return highWatermark_;
+}
+
+// --- reading ---------------------------------------------------------------------------------------------------------
+
+PartitionLog::Segments::iterator PartitionLog::floorSegment(std::int64_t offset) {
+  const auto next = segments_.upper_bound(offset);
+  return next == segments_.begin() ? next : std::prev(next);
+}
+
+Result<ReadResult> PartitionLog::read(std::int64_t offset, std::size_t maxBytes, std::int64_t upTo, bool minOneMessage,
+                                      bool listsAborted) {
+  if (failure_) return fail(failure_);
+  if (offset < logStartOffset_ || offset > logEndOffset_) {
+    return fail(ErrorCode::OffsetOutOfRange,
+                fmt::format("{}: offset {} is outside [{}, {}]", name_, offset, logStartOffset_, logEndOffset_));
+  }
+  ReadResult result{.logStartOffset = logStartOffset_};
+  if (offset >= upTo) return result;
+  if (maxBytes == 0 && !minOneMessage) {
+    result.isLimited = true;
+    return result;
+  }
+  for (auto place = floorSegment(offset); place != segments_.end(); ++place) {
+    Segment& segment = *place->second;
+    KLAMM_TRY_ASSIGN(const auto first, segment.find(offset));
+    if (!first) continue;  // compaction left a gap at this segment's end
+    std::uint64_t end = segment.size();
+    const auto next = std::next(place);
+    if (upTo < logEndOffset_ && (next == segments_.end() || next->first > upTo)) {
+      KLAMM_TRY_ASSIGN(const auto limit, segment.find(upTo));
+      if (limit) end = limit->position;
+    }
+    if (end <= first->position) return result;
+    std::uint64_t length = end - first->position;
+    result.isLimited = length > maxBytes;
+    if (result.isLimited) {
+      // Return nothing instead of a partial batch, which would give the consumer an error and no progress.
+      if (first->size > maxBytes && !minOneMessage) return result;
+      KLAMM_TRY_ASSIGN(length, segment.endWithBatch(*first, std::max<std::uint64_t>(maxBytes, first->size)));
+    }
+    KLAMM_TRY_ASSIGN(auto part, segment.range(first->position, length));
+    result.records.add(std::move(part));
+    if (listsAborted && std::any_of(place, segments_.end(), [](auto& one) { return !one.second->aborted().empty(); })) {
+      KLAMM_TRY_ASSIGN(const std::int64_t after, offsetAt(place, first->position + length));
+      result.aborted = abortedTransactions(offset, after);
+    }
+    return result;
+  }
+  return result;
+}
+
+Result<std::int64_t> PartitionLog::offsetAt(Segments::iterator segment, std::uint64_t position) {
+  std::int64_t offset = std::next(segment) == segments_.end() ? logEndOffset_ : std::next(segment)->first;
+  KLAMM_TRY(segment->second->forEachHeader(position, [&offset](const BatchHeader& header, std::uint64_t) {
+    offset = header.baseOffset;
+    return false;
+  }));
+  return offset;
+}
+
+std::vector<AbortedTransaction> PartitionLog::abortedTransactions(std::int64_t from, std::int64_t upTo) {
+  std::vector<AbortedTransaction> aborted;
+  for (auto place = floorSegment(from); place != segments_.end(); ++place)
+    if (place->second->aborted().collect(from, upTo, aborted)) break;
+  return aborted;
+}
+
+Result<ChainPart> PartitionLog::readWhile(std::int64_t offset, const std::function<bool(const BatchHeader&)>& takes) {
+  if (failure_) return fail(failure_);
+  for (auto place = floorSegment(offset); place != segments_.end(); ++place) {
+    KLAMM_TRY_ASSIGN(const auto first, place->second->find(offset));
+    if (!first) continue;
+    std::uint64_t length = 0;
+    KLAMM_TRY(place->second->forEachHeader(first->position, [&](const BatchHeader& header, std::uint64_t) {
+      const bool isTaken = takes(header);
+      if (isTaken) length += header.sizeInBytes();
+      return isTaken;
+    }));
+    return length == 0 ? ChainPart() : place->second->range(first->position, length);
+  }
+  return ChainPart();
+}
+
+Status PartitionLog::forEachBatch(std::int64_t offset, const std::function<Status(const RecordBatchView&)>& visit) {
+  if (failure_) return fail(failure_);
+  for (auto place = floorSegment(offset); place != segments_.end(); ++place) {
+    Segment& segment = *place->second;
+    KLAMM_TRY_ASSIGN(const auto first, segment.find(std::max(offset, segment.baseOffset())));
+    if (first) KLAMM_TRY(segment.forEachBatch(first->position, visit));
+  }
+  return {};
+}
+
+Result<std::optional<TimestampAndOffset>> PartitionLog::offsetForTimestamp(std::int64_t timestamp) {
+  if (failure_) return fail(failure_);
+  for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
+    if (place->second->largestTimestamp() < timestamp) continue;
+    KLAMM_TRY_ASSIGN(const auto found, place->second->findTimestamp(timestamp, logStartOffset_));
+    if (found) return found;
+  }
+  return std::nullopt;
+}
+
+Result<std::optional<TimestampAndOffset>> PartitionLog::maxTimestampOffset() {
+  if (failure_) return fail(failure_);
+  Segment* newest = nullptr;
+  for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
+    Segment& segment = *place->second;
+    if (segment.size() > 0 && (newest == nullptr || segment.largestTimestamp() > newest->largestTimestamp()))
+      newest = &segment;
+  }
+  if (newest == nullptr) return std::nullopt;
+  KLAMM_TRY_ASSIGN(const auto place, newest->find(newest->shallowOffsetOfLargestTimestamp()));
+  if (!place) return std::nullopt;
+  return newest->findTimestamp(newest->largestTimestamp(), place->baseOffset);
+}
+
+std::uint64_t PartitionLog::sizeInBytes() const noexcept {
+  std::uint64_t sum = 0;
+  for (const auto& [base, segment] : segments_) sum += segment->size();
+  return sum;
+}
+
+// --- retention -------------------------------------------------------------------------------------------------------
+
+std::vector<SegmentSummary> PartitionLog::summaries() {
+  std::vector<SegmentSummary> all;
+  for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
+    const auto next = std::next(place);
+    all.push_back({place->first, next == segments_.end() ? logEndOffset_ : next->first, place->second->size()});
+  }
+  return all;
+}
+
+std::int64_t PartitionLog::firstRetainedOffset(std::int64_t nowMillis) {
+  if (failure_) return logStartOffset_;
+  const auto newest = [this](const SegmentSummary& one) { return segments_.at(one.baseOffset)->newestTime(); };
+  return std::max(logStartOffset_, log::firstRetainedOffset(summaries(), config_, highWatermark_, nowMillis, newest));
+}
+
+// --- compaction ------------------------------------------------------------------------------------------------------
+
+DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
+  DirtySection section;
+  const std::int64_t limit = std::min(lastStableOffset(), active().baseOffset());
+  if (failure_ || !config_.compact || limit <= firstDirtyOffset()) return section;
+  // A snapshot lists only open transactions. After loading one, the last stable offset does not wait for the markers
+  // below it to be committed.
+  if (producers_->restoredOffset() > highWatermark_) return section;
+  std::uint64_t total = 0;
+  std::uint64_t dirty = 0;
+  bool isOverdue = false;
+  for (const SegmentSummary& summary : summaries()) {
+    if (summary.baseOffset >= limit || summary.endOffset > limit) break;
+    if (summary.endOffset > firstDirtyOffset()) {
+      Segment& segment = *segments_.at(summary.baseOffset);
+      if (config_.minCompactionLagMs > 0 &&
+          config_.ages.backdate(segment.newestTime().value_or(INT64_MAX)) > nowMillis - config_.minCompactionLagMs)
+        break;
+      if (config_.maxCompactionLagMs < nowMillis && !isOverdue) {
+        const std::int64_t first = segment.firstTimestamp();
+        isOverdue = first >= 0 && config_.ages.backdate(first) < nowMillis - config_.maxCompactionLagMs;
+      }
+      dirty += summary.size;
+    }
+    total += summary.size;
+    section.endOffset = summary.endOffset;
+  }
+  if (dirty == 0) return section;
+  section.ratio = static_cast<double>(dirty) / static_cast<double>(total);
+  section.isDue = isOverdue || section.ratio > config_.minCleanableDirtyRatio;
+  return section;
+}
+
+CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyReplicated, std::int64_t nowMillis) {
+  CleaningPlan plan{.disk = &disk_,
+                    .directory = directory_,
+                    .lease = lease_,
+                    .truncations = truncations_,
+                    .config = config_,
+                    .nowMillis = nowMillis,
+                    .segments = summaries(),
+                    .firstDirtyOffset = firstDirtyOffset(),
+                    .removesExpired = isFullyReplicated};
+  std::erase_if(plan.segments, [endOffset](const SegmentSummary& one) { return one.baseOffset >= endOffset; });
+  history_.replacedBelow = std::max(history_.replacedBelow, endOffset);
+  plan.aborted = abortedTransactions(plan.segments.front().baseOffset, endOffset);
+  for (const auto& [id, entry] : producers_->all())
+    plan.producers[id] = {entry.last() != nullptr ? entry.last()->lastOffset : -1, entry.epoch};
+  return plan;
+}
+
+bool PartitionLog::matches(const CleaningPlan& plan) const noexcept {
+  return plan.lease == lease_ && plan.truncations == truncations_ && config_.compact &&
+         logStartOffset_ < plan.segments.back().endOffset;
+}
+
+Status PartitionLog::beginSwap(CleanedGroup group) {
+  if (failure_) return fail(failure_);
+  std::vector<std::int64_t> cleaned;
+  for (const auto& segment : group.segments) {
+    const std::string path = segment->paths().front();
+    KLAMM_TRY_ASSIGN(const bool exists, disk_.exists(path));
+    if (!exists) return fail(ErrorCode::KafkaStorageError, path + " was removed");
+    cleaned.push_back(segment->baseOffset());
+  }
+  // The cleaned segments replace consecutive ones, whose records are committed and whose transactions have ended.
+  const auto hasBase = [](const auto& segment, std::int64_t base) { return segment.first == base; };
+  KLAMM_CHECK(std::equal(segments_.lower_bound(cleaned.front()), segments_.lower_bound(group.endOffset),
+                         group.replaced.begin(), group.replaced.end(), hasBase));
+  KLAMM_CHECK(cleaned.back() < group.endOffset && segments_.contains(group.endOffset));
+  KLAMM_CHECK(group.endOffset <= lastStableOffset());
+  // A snapshot may list an open transaction whose marker is cleaned away. Replaying from it would never end that one.
+  for (const std::int64_t offset : std::vector(producers_->snapshotOffsets()))
+    if (offset < group.endOffset) KLAMM_TRY(producers_->removeSnapshot(offset));
+  auto steps = swapSteps(group.replaced, cleaned);
+  swap_ = std::make_unique<Swap>(Swap{std::move(group), std::move(steps)});
+  return {};
+}
+
+Status PartitionLog::advanceSwap() {
+  if (failure_) return fail(failure_);
+  if (swap_->steps.empty()) {
+    swap_.reset();
+    return {};
+  }
+  const SwapStep& step = swap_->steps.front();
+  if (step.kind == SwapStep::Kind::Retire) {
+    // Readers move to the ".swap" files now, because a Segment opens its files by name.
+    for (const std::int64_t base : std::exchange(swap_->group.replaced, {})) segments_.erase(base);
+    for (auto& segment : std::exchange(swap_->group.segments, {})) {
+      segment->setSuffix(kSwapSuffix);
+      const std::int64_t base = segment->baseOffset();
+      segments_.emplace(base, std::move(segment));
+    }
+  }
+  KLAMM_TRY(step.perform(disk_, directory_, deletedFiles_));
+  if (step.kind == SwapStep::Kind::PublishLog) segments_.at(step.segments.front())->setLogSuffix("");
+  if (step.kind == SwapStep::Kind::PublishIndexes) segments_.at(step.segments.front())->setSuffix("");
+  swap_->steps.pop_front();
+  return {};
+}
+
+Status PartitionLog::finishSwapAbove(std::int64_t offset) {
+  while (swap_ && offset < swap_->group.endOffset) {
+    KLAMM_TRY(disk_.sync({&directory_, 1}));
+    KLAMM_TRY(advanceSwap());
+  }
+  return {};
 }
 
 // --- maintenance -----------------------------------------------------------------------------------------------------
