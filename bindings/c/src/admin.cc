@@ -2,6 +2,7 @@
 
 #include <klamm/detail/cancellation.h>
 
+#include "base/check.h"
 #include "config.h"
 #include "sized.h"
 #include "timeout.h"
@@ -46,7 +47,9 @@ c::AdminCall::State::~State() {
 }
 
 void c::AdminCall::State::arrive() noexcept {
-  if (--missing != 0) return;
+  const int stillMissing = --missing;
+  KLAMM_CHECK(stillMissing >= 0);  // a backend calls its callback at most once
+  if (stillMissing != 0) return;
   ticket.reset();
   if (completion) (*completion)(Error());
   ended.set_value();
@@ -101,10 +104,12 @@ int32_t klamm_admin_create_topics(klamm_admin_t* admin, const klamm_new_topic_t*
   return c::adminCall(admin, options, topics, error, [&](c::AdminCall& call) {
     std::vector<NewTopic> request;
     std::vector<std::string> names;
-    for (const auto& given : c::structsIn(new_topics, count))
-      names.push_back(request.emplace_back(newTopicOf(given)).name);
+    for (const auto& given : c::structsIn(new_topics, count)) {
+      request.push_back(newTopicOf(given));
+      names.push_back(request.back().name);
+    }
     const auto fill = [](c::TopicRow& row, const auto&, const CreatedTopic& topic) {
-      row.describe(topic.topicId, false, topic.partitions);
+      row.describe(topic.topicId, /*isInternal=*/false, topic.partitions);
     };
     return call.runForEach<CreatedTopic>(names, topics, fill, &AdminBackend::createTopics, std::move(request));
   });

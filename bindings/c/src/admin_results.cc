@@ -22,8 +22,10 @@ template <class ValueOf>
 auto byPartition(const klamm_partitions_t* list, ValueOf valueOf) {
   c::require(c::isA(list), "the partitions are not a valid handle");
   std::map<TopicPartition, decltype(valueOf(list->rows[0]))> values;
-  for (const c::PartitionRow& row : list->rows)
-    c::require(values.try_emplace({row.topic, row.partition}, valueOf(row)).second, "a partition appears twice");
+  for (const c::PartitionRow& row : list->rows) {
+    const bool isNew = values.try_emplace({row.topic, row.partition}, valueOf(row)).second;
+    c::require(isNew, "a partition appears twice");
+  }
   return values;
 }
 
@@ -269,7 +271,8 @@ int32_t klamm_admin_incremental_alter_configs(klamm_admin_t* admin, const klamm_
     std::vector<ConfigResource> keys;
     std::map<ConfigResource, std::vector<AlterConfigOp>> request;
     for (const auto& given : c::structsIn(resources, count)) {
-      auto& changes = request[keys.emplace_back(resourceOf(given))];
+      keys.push_back(resourceOf(given));
+      auto& changes = request[keys.back()];
       for (const auto& change : c::structsIn(given.changes, given.change_count)) changes.push_back(changeOf(change));
     }
     return call.runForEach<detail::Nothing>(keys, results, c::kNoValue, &AdminBackend::incrementalAlterConfigs,

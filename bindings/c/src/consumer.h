@@ -14,7 +14,7 @@
 
 /// Implements klamm_consumer_t. Threading: as ConsumerBackend.
 struct klamm_consumer : klamm::c::Handle<klamm::c::HandleKind::Consumer> {
-  int callbackDepth = 0;  // callback nesting depth; used only by the calling thread
+  int callbackDepth = 0;  // used only by the calling thread
   klamm::Log log = {};
   std::unique_ptr<klamm::detail::ConsumerBackend> backend = {};
 };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "sized.h"
 
 using namespace klamm;
@@ -30,7 +31,8 @@ void DeliveryQueue::releaseSlot() noexcept {
 }
 
 void DeliveryQueue::release(std::size_t count) noexcept {
-  reserved_.fetch_sub(count, std::memory_order_relaxed);
+  const std::size_t before = reserved_.fetch_sub(count, std::memory_order_relaxed);
+  KLAMM_CHECK(count <= before);  // each slot is released once
   if (isFinished()) arrived_.notifyAll();
 }
 
@@ -58,7 +60,10 @@ std::unique_ptr<klamm_deliveries> DeliveryQueue::take(TimePoint deadline) {
     updateReady();
     throw std::bad_alloc();
   }
-  if (isFinished()) return nullptr;
+  if (isFinished()) {
+    KLAMM_CHECK(isEmpty());  // a report keeps its slot until it is taken
+    return nullptr;
+  }
   release(filling_->rows.size());
   filling_.swap(next);
   updateReady();
@@ -96,9 +101,12 @@ size_t klamm_deliveries_count(const klamm_deliveries_t* deliveries) {
 int32_t klamm_deliveries_read(klamm_deliveries_t* deliveries, klamm_delivery_t* rows, size_t capacity, size_t* count,
                               klamm_error_t** error) {
   return c::guarded(deliveries, error, [&] {
-    return c::fillRows(
-        rows, capacity, count, [&] { return deliveries->read < deliveries->rows.size(); },
-        [&] { return deliveries->rows[deliveries->read++]; });
+    const auto hasNext = [&] { return deliveries->read < deliveries->rows.size(); };
+    const auto next = [&] {
+      const std::size_t index = deliveries->read++;
+      return deliveries->rows[index];
+    };
+    return c::fillRows(rows, capacity, count, hasNext, next);
   });
 }
 

@@ -45,7 +45,7 @@ namespace klamm::c {
           .partition = sent.partition};
 }
 
-/// Holds delivery reports until they are taken. Each send reserves a slot with reserveSlot(), which bounds the queue.
+/// Holds delivery reports until they are taken. Each send reserves a slot first, which bounds the queue.
 /// Threading: any thread.
 class DeliveryQueue {
  public:

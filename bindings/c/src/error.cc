@@ -18,9 +18,12 @@ const char* nameOf(std::int32_t code) noexcept {
   return errorName(fits ? static_cast<ErrorCode>(code) : ErrorCode::UnknownServerError).data();
 }
 
-std::int32_t hand(klamm_error_t** out, std::int32_t code, klamm_error* object) noexcept {
-  *out = object;
-  return code;
+klamm_error errorOfBinding(std::int32_t code, const char* message) {
+  klamm_error error;
+  error.code = code;
+  error.name = nameOf(code);
+  error.message = message;
+  return error;
 }
 
 }  // namespace
@@ -42,8 +45,7 @@ klamm_error describe(const Error& error) {
 }
 
 const klamm_error& outOfMemory() noexcept {
-  static NeverDestroyed<klamm_error> object(
-      klamm_error{{}, KLAMM_OUT_OF_MEMORY, nameOf(KLAMM_OUT_OF_MEMORY), false, false, false, "out of memory"});
+  static NeverDestroyed<klamm_error> object(errorOfBinding(KLAMM_OUT_OF_MEMORY, "out of memory"));
   return *object;
 }
 
@@ -51,12 +53,13 @@ std::int32_t report(klamm_error_t** out, const Error& error) noexcept {
   const auto code = static_cast<std::int32_t>(error.code());
   if (out == nullptr) return code;
   try {
-    return hand(out, code, std::make_unique<klamm_error>(describe(error)).release());
+    *out = new klamm_error(describe(error));
   } catch (const std::bad_alloc&) {
     return reportOutOfMemory(out);
   } catch (...) {
-    return hand(out, code, nullptr);
+    *out = nullptr;
   }
+  return code;
 }
 
 std::int32_t reportOutOfMemory(klamm_error_t** out) noexcept {
@@ -68,11 +71,8 @@ std::int32_t reportOutOfMemory(klamm_error_t** out) noexcept {
 std::int32_t reportUnexpected(klamm_error_t** out, const char* what) noexcept {
   if (out == nullptr) return KLAMM_UNEXPECTED;
   try {
-    auto object = std::make_unique<klamm_error>();
-    object->code = KLAMM_UNEXPECTED;
-    object->name = nameOf(KLAMM_UNEXPECTED);
-    object->message = what;
-    return hand(out, KLAMM_UNEXPECTED, object.release());
+    *out = new klamm_error(errorOfBinding(KLAMM_UNEXPECTED, what));
+    return KLAMM_UNEXPECTED;
   } catch (...) {
     return reportOutOfMemory(out);
   }

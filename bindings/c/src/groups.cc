@@ -20,12 +20,13 @@ struct GroupRow {
 
   void describe(const ClassicGroupDescription& group, const std::string& type) {
     for (const MemberDescription& member : group.members) {
+      assignments.push_back(c::listOf(member.assignment));
       members.push_back({.struct_size = sizeof(klamm_group_member_t),
                          .member_id = texts.keep(member.memberId),
                          .group_instance_id = texts.keep(member.groupInstanceId),
                          .client_id = texts.keep(member.clientId),
                          .host = texts.keep(member.host),
-                         .assignment = assignments.emplace_back(c::listOf(member.assignment)).get()});
+                         .assignment = assignments.back().get()});
     }
     view.struct_size = sizeof view;
     view.group_id = texts.keep(group.groupId);

@@ -108,7 +108,10 @@ int32_t klamm_metrics_to_prometheus(const klamm_metric_t* const* rows, size_t co
     }
     const std::string page = toPrometheus(metrics);
     *length = page.size();
-    if (capacity > 0) text[page.copy(text, capacity - 1)] = '\0';
+    if (capacity > 0) {
+      const std::size_t copied = page.copy(text, capacity - 1);
+      text[copied] = '\0';
+    }
     return {};
   });
 }

@@ -83,10 +83,10 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
     if (count == 0) return {};
     if (records == nullptr) return c::illegalArgument("the records are NULL");
     const std::size_t size = c::sizeOf(records);
-    const auto* at = reinterpret_cast<const unsigned char*>(records);
-    for (; accepted < count; ++accepted, at += size) {
-      if (Error failure = producer->send<mode>(reinterpret_cast<const klamm_producer_record_t*>(at), size))
-        return failure;
+    const auto* bytes = reinterpret_cast<const unsigned char*>(records);
+    for (; accepted < count; ++accepted) {
+      const auto* record = reinterpret_cast<const klamm_producer_record_t*>(bytes + accepted * size);
+      if (Error failure = producer->send<mode>(record, size)) return failure;
     }
     return {};
   });

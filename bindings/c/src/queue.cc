@@ -36,7 +36,8 @@ c::Completion::Completion(klamm_queue_t* queue, klamm_done_fn done, void* user, 
 void c::Completion::operator()(const Error& error) const noexcept {
   if (Result& result = result_->front(); error) {
     try {
-      result.error = &(result.described = describe(error));
+      result.described = describe(error);
+      result.error = &result.described;
       if (classify_ != nullptr) classify_(result.described);
     } catch (const std::bad_alloc&) {
       result.error = &outOfMemory();
@@ -80,11 +81,16 @@ size_t klamm_queue_run(klamm_queue_t* queue) {
     shared->ready.readyAt(ReadySignal::kNever);
   }
   std::size_t count = 0;
-  for (auto at = results.begin(); at != results.end() && !shared->isFreed; ++at, ++count) {
+  for (c::Completion::Result& result : results) {
+    if (shared->isFreed) break;
     klamm_error_t* failure = nullptr;
-    if (at->finish && c::guarded(&failure, at->finish) != KLAMM_OK) at->error = failure;
-    at->done(at->offsets.get(), at->error, at->user);
+    if (result.finish) {
+      const std::int32_t code = c::guarded(&failure, result.finish);
+      if (code != KLAMM_OK) result.error = failure;
+    }
+    result.done(result.offsets.get(), result.error, result.user);
     klamm_error_free(failure);
+    ++count;
   }
   return count;
 }

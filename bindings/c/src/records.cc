@@ -11,7 +11,8 @@ void klamm_records::clear() noexcept {
   fetched.partitions.clear();
   fetched.runs.clear();
   fetched.owners.clear();
-  fetched.count = partition = 0;
+  fetched.count = 0;
+  partition = 0;
   leftInRun = -1;
 }
 
@@ -94,7 +95,8 @@ size_t klamm_record_headers(const klamm_consumer_record_t* record, klamm_header_
                          {static_cast<const std::byte*>(record->headers), record->headers_size});
   std::size_t count = 0;
   for (const Header& header : view) {
-    klamm_header_t& row = headers[count++];
+    klamm_header_t& row = headers[count];
+    ++count;
     row.key = header.key.data();
     row.key_size = header.key.size();
     row.value = header.value ? header.value->data() : nullptr;

@@ -70,7 +70,8 @@ struct klamm_results : klamm::c::Handle<klamm::c::HandleKind::Results> {
   klamm::c::ItemResult& add(const auto& /*key*/, const klamm::Error& error) {
     klamm::c::ItemResult& item = items.emplace_back();
     if (!error) return item;
-    item.view.error = &(item.error = klamm::c::describe(error));
+    item.error = klamm::c::describe(error);
+    item.view.error = &item.error;
     item.view.error_code = item.error.code;
     return item;
   }

@@ -9,6 +9,6 @@
 
 /// Implements klamm_share_consumer_t. Threading: as ShareConsumerBackend.
 struct klamm_share_consumer : klamm::c::Handle<klamm::c::HandleKind::ShareConsumer> {
-  int callbackDepth = 0;  // callback nesting depth; used only by the calling thread
+  int callbackDepth = 0;  // used only by the calling thread
   std::unique_ptr<klamm::detail::ShareConsumerBackend> backend = {};
 };

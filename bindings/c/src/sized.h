@@ -92,11 +92,12 @@ template <class T, class HasNext, class Next>
   if (!isSize<T>(size)) return illegalArgument("struct_size of the first row does not match the struct");
   auto* at = reinterpret_cast<unsigned char*>(rows);
   std::size_t filled = 0;
-  for (; filled < capacity && hasNext(); ++filled, at += size) {
+  for (; filled < capacity && hasNext(); ++filled) {
     if (size == sizeof(T)) [[likely]]
       new (at) T(next());  // in place, because a copy would stall on the narrow stores
     else
       writeSized<T>(next(), at, size);
+    at += size;
   }
   *count = filled;
   return {};
