@@ -22,13 +22,15 @@ bool Traversal::unknown(const Node& node, std::string_view key) {
 }
 
 bool Traversal::missing(const Field& field) {
-  return refuse("the field is missing and has no default") || inField(field.name);
+  refuse("the field is missing and has no default");
+  return inField(field.name);
 }
 
 bool Traversal::checkUnrounded(const Node& node, std::int64_t value) {
   const double stored = node.type == AvroType::Float ? static_cast<float>(value) : static_cast<double>(value);
   const bool isExact = stored < 0x1p63 && static_cast<std::int64_t>(stored) == value;
-  return isExact || refuse("a {} cannot hold {}", node.label(), value);
+  if (isExact) return true;
+  return refuse("a {} cannot hold {}", node.label(), value);
 }
 
 bool Traversal::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
@@ -100,7 +102,10 @@ bool BinaryInput::skip(const Node& node) {
   return leave();
 }
 
-void BinaryOutput::flush() { out_.insert(out_.end(), buffer_, std::exchange(at_, buffer_)); }
+void BinaryOutput::flush() {
+  out_.insert(out_.end(), buffer_, at_);
+  at_ = buffer_;
+}
 
 bool BinaryOutput::writeLarge(std::string_view bytes) {
   flush();

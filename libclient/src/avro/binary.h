@@ -20,6 +20,7 @@
 
 #include "avro/schema.h"
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/result.h"
 
 namespace klamm::avro {
@@ -48,7 +49,8 @@ T load(const void* from) {
 [[gnu::always_inline]] inline bool copyShort(std::string_view text, void* to) {
   std::uint64_t bits = 0;
   const auto copy = [&](auto word, std::size_t at) {
-    bits |= word = load<decltype(word)>(text.data() + at);
+    word = load<decltype(word)>(text.data() + at);
+    bits |= word;
     std::memcpy(static_cast<char*>(to) + at, &word, sizeof word);
   };
   if (text.size() >= 8) {
@@ -93,7 +95,11 @@ class Traversal {
   [[gnu::cold, gnu::noinline]] bool inEntry(std::string_view key);
   [[gnu::cold, gnu::noinline]] bool inPart(const std::string& part);
 
-  bool enter() { return ++depth_ <= kMaxDepth || refuse("nested more than {} levels deep", kMaxDepth); }
+  bool enter() {
+    ++depth_;
+    if (depth_ > kMaxDepth) return refuse("nested more than {} levels deep", kMaxDepth);
+    return true;
+  }
   bool leave() {
     --depth_;
     return true;
@@ -112,8 +118,11 @@ class BinaryInput : public Traversal {
         end_(data.data() + data.size()),
         budget_(limits.baseBytes + std::uint64_t{limits.expansion} * data.size()) {}
 
+  /// Follows a successful read. Refuses data that continues after the value.
   bool finish() {
-    return at_ == end_ || refuse("{} bytes follow the value; was it written with another schema?", remaining());
+    KLAMM_CHECK(depth_ == 0 && at_ <= end_);
+    if (at_ == end_) return true;
+    return refuse("{} bytes follow the value; was it written with another schema?", remaining());
   }
 
  protected:
@@ -133,7 +142,8 @@ class BinaryInput : public Traversal {
 #pragma GCC unroll 7
     for (int shift = 0; shift < 49; shift += 7) {
       if (at == end_) break;
-      const auto byte = static_cast<std::uint64_t>(*at++);
+      const auto byte = static_cast<std::uint64_t>(*at);
+      ++at;
       bits |= (byte & 0x7F) << shift;
       if (byte >= 0x80) continue;
       at_ = at;
@@ -143,15 +153,16 @@ class BinaryInput : public Traversal {
     return readWideLong(value);
   }
   bool readInteger(AvroType type, std::int64_t& value) {
-    return readLong(value) && (type == AvroType::Long || std::in_range<std::int32_t>(value) ||
-                               refuse("{} is out of range for an int", value));
+    if (!readLong(value)) return false;
+    if (type == AvroType::Long || std::in_range<std::int32_t>(value)) return true;
+    return refuse("{} is out of range for an int", value);
   }
   bool readIndex(std::size_t count, std::size_t& index) {
     std::int64_t value = 0;
     if (!readLong(value)) return false;
     index = static_cast<std::size_t>(value);
-    return static_cast<std::uint64_t>(value) < count ||
-           refuse("the index {} is out of range; the schema has {} choices", value, count);
+    if (static_cast<std::uint64_t>(value) < count) return true;
+    return refuse("the index {} is out of range; the schema has {} choices", value, count);
   }
   bool readFixed(std::uint64_t size, std::string_view& bytes) {
     if (size > remaining()) return refuse("the data ends too early");
@@ -172,7 +183,8 @@ class BinaryInput : public Traversal {
     std::uint8_t byte = 0;
     if (!readRaw(byte)) return false;
     value = byte != 0;
-    return byte <= 1 || refuse("a boolean must be 0 or 1, not {}", byte);
+    if (byte <= 1) return true;
+    return refuse("a boolean must be 0 or 1, not {}", byte);
   }
 
   /// Reads an array or a map. Calls grow(total) before each block, and item(index, key) for each item, which takes
@@ -181,10 +193,12 @@ class BinaryInput : public Traversal {
   bool readItems(const Node& node, std::size_t itemSize, const Grow& grow, const Item& item) {
     if (!enter()) return false;
     const bool isMap = node.type == AvroType::Map;
-    for (std::size_t index = 0, count = 0; readBlock(node, itemSize, count);) {
+    std::size_t index = 0;
+    std::size_t count = 0;
+    while (readBlock(node, itemSize, count)) {
       if (count > 0 || index == 0) grow(index + count);
       if (count == 0) return leave();
-      for (; count > 0; --count, ++index) {
+      for (const std::size_t blockEnd = index + count; index != blockEnd; ++index) {
         std::string_view key;
         if (isMap && !readString(key)) return false;
         if (!item(index, key)) return isMap ? inEntry(key) : inItem(index);
@@ -214,7 +228,10 @@ class BinaryOutput : public Traversal {
   /// Keeps the output after a success, and removes it after a failure.
   Status finish(bool isWritten, const Node& root) {
     flush();
-    if (isWritten) return {};
+    if (isWritten) {
+      KLAMM_CHECK(depth_ == 0);
+      return {};
+    }
     out_.resize(start_);
     return failure(root);
   }

@@ -93,7 +93,9 @@ class Binder : public Traversal {
       return count(shape, kind) > 1 || std::count_if(node.children.begin(), node.children.end(),
                                                      [&](const Node* branch) { return branch->type == named; }) > 1;
     };
-    return bind(node, shape, {isAmbiguous(AvroType::Record, Kind::Struct), isAmbiguous(AvroType::Enum, Kind::Enum)});
+    return bind(
+        node, shape,
+        {.records = isAmbiguous(AvroType::Record, Kind::Struct), .enums = isAmbiguous(AvroType::Enum, Kind::Enum)});
   }
 
  private:
@@ -198,13 +200,20 @@ class Binder : public Traversal {
     if (shape.kind == Kind::Value) return true;
     if (shape.kind == Kind::Choice && direction_ != Direction::Read) return allAlternatives(binding, byName);
     binding.isUnion = node.type == AvroType::Union;
-    if (binding.isUnion && direction_ == Direction::Read)
-      return std::all_of(node.children.begin(), node.children.end(),
-                         [&](const Node* branch) { return link(binding, bind(*branch, shape, byName)); });
+    if (binding.isUnion && direction_ == Direction::Read) return allBranches(binding, byName);
     if (binding.isUnion || shape.kind == Kind::Choice) return closest(binding, byName);
     if (fit(node, shape, byName) == 0) return mismatch(binding, byName);
     if (shape.kind == Kind::Struct || shape.kind == Kind::Enum) return enter() && members(binding) && leave();
-    return shape.members.empty() || link(binding, bind(*node.children[0], shape.members[0].describe)) || inPart("[]");
+    if (shape.members.empty()) return true;
+    const Binding* item = bind(*node.children[0], shape.members[0].describe);
+    if (!link(binding, item)) return inPart("[]");
+    return true;
+  }
+
+  bool allBranches(Binding& binding, MatchByName byName) {
+    for (const Node* branch : binding.node->children)
+      if (!link(binding, bind(*branch, *binding.shape, byName))) return false;
+    return true;
   }
 
   bool allAlternatives(Binding& binding, MatchByName byName) {
@@ -248,9 +257,10 @@ class Binder : public Traversal {
       if (binding.links[i].binding != nullptr) continue;
       if (isEnum && direction_ == Direction::Read)
         return refuse("KLAMM_AVRO_SYMBOLS({}, ...) lacks the symbol {}", binding.shape->name, node.names->keys[i]);
-      if (!isEnum)
-        return refuse("KLAMM_AVRO_FIELDS({}, ...) lacks this field", binding.shape->name) ||
-               inField(node.fields[i].name);
+      if (!isEnum) {
+        refuse("KLAMM_AVRO_FIELDS({}, ...) lacks this field", binding.shape->name);
+        return inField(node.fields[i].name);
+      }
     }
     return true;
   }

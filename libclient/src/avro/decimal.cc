@@ -15,10 +15,21 @@ namespace {
 constexpr int kMaxDecimalDigits = 1000;
 constexpr std::string_view kDecimalDigits = "0123456789";
 
+/// Replaces the bytes with their two's complement.
+void negateBigEndian(std::string& bytes) {
+  unsigned carry = 1;
+  for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte) {
+    carry += static_cast<unsigned char>(~*byte);
+    *byte = static_cast<char>(carry);
+    carry >>= 8;
+  }
+}
+
 /// Takes big-endian bytes without a sign. Returns no digits for 0.
 std::string digitsOf(std::string magnitude) {
   std::string digits;
-  for (std::size_t first = 0; (first = magnitude.find_first_not_of('\0', first)) != kNone;) {
+  std::size_t first = magnitude.find_first_not_of('\0');
+  while (first != kNone) {
     unsigned remainder = 0;
     for (std::size_t i = first; i < magnitude.size(); ++i) {
       remainder = remainder * 256 + static_cast<unsigned char>(magnitude[i]);
@@ -26,6 +37,7 @@ std::string digitsOf(std::string magnitude) {
       remainder %= 10;
     }
     digits += kDecimalDigits[remainder];
+    first = magnitude.find_first_not_of('\0', first);
   }
   return {digits.rbegin(), digits.rend()};
 }
@@ -59,12 +71,16 @@ Result<std::string> unscaledText(std::string_view number, int precision, int sca
   }
   digits.erase(0, digits.find_first_not_of("-0"));
   if (digits.empty()) return "0";
-  for (; digits.back() == '0'; ++zeros) digits.pop_back();
+  while (digits.back() == '0') {
+    digits.pop_back();
+    ++zeros;
+  }
   precision = std::min(precision, kMaxDecimalDigits);
   if (zeros < 0 || std::ssize(digits) + zeros > precision)
     return fail(ErrorCode::IllegalArgument,
                 fmt::format("{:.40} does not fit a decimal with precision {} and scale {}", number, precision, scale));
-  return fmt::format("{}{}", number[0] == '-' ? "-" : "", digits.append(static_cast<std::size_t>(zeros), '0'));
+  digits.append(static_cast<std::size_t>(zeros), '0');
+  return fmt::format("{}{}", number[0] == '-' ? "-" : "", digits);
 }
 
 bool changesAsReal(std::string_view number, double value, bool isFloat) {
@@ -100,16 +116,14 @@ Result<Bytes> decimalBytes(std::string_view integer, std::size_t size) {
 std::optional<std::string> decimalText(const Node& decimal, std::string_view bytes) {
   if (bytes.empty() || decimal.scale > kMaxDecimalDigits) return std::nullopt;
   const auto signOf = [](char byte) { return (byte & 0x80) != 0 ? '\xFF' : '\0'; };
-  for (; bytes.size() > 1 && bytes[0] == signOf(bytes[1]); bytes.remove_prefix(1))
+  while (bytes.size() > 1 && bytes[0] == signOf(bytes[1])) {
     if (decimal.type != AvroType::Fixed) return std::nullopt;
+    bytes.remove_prefix(1);
+  }
   if (bytes.size() > kMaxDecimalDigits / 2) return std::nullopt;
   const bool isNegative = signOf(bytes[0]) != 0;
   std::string magnitude(bytes);
-  unsigned carry = 1;
-  for (auto byte = magnitude.rbegin(); isNegative && byte != magnitude.rend(); ++byte, carry >>= 8) {
-    carry += static_cast<unsigned char>(~*byte);
-    *byte = static_cast<char>(carry);
-  }
+  if (isNegative) negateBigEndian(magnitude);
   const std::string digits = digitsOf(std::move(magnitude));
   if (std::ssize(digits) > std::min(decimal.precision, kMaxDecimalDigits)) return std::nullopt;
   std::string text = fmt::format("{}{:0>{}}", isNegative ? "-" : "", digits, decimal.scale + 1);

@@ -1,4 +1,4 @@
-// Decodes binary data into a bound C++ type or an AvroValue. The decoder walks two graphs side by side: the plan's Step
+// Decodes binary data into a bound C++ type or an AvroValue. The decoder walks two graphs side by side: the plan's step
 // says what the next bytes are, and the Binding says where their value goes.
 
 #include <cstdint>
@@ -114,19 +114,23 @@ class Decoder : public BinaryInput {
     storeInteger(shape, value, to);
     if (shape.isSigned && shape.size == 8) return true;
     const std::int64_t rest = value >> (shape.size * 8 - (shape.isSigned || shape.size == 8 ? 1 : 0));
-    return rest == 0 || (shape.isSigned && rest == -1) || refuse("{} is out of range for the C++ type", value);
+    if (rest == 0 || (shape.isSigned && rest == -1)) return true;
+    return refuse("{} is out of range for the C++ type", value);
   }
 
   template <class T>
   bool real(const ResolutionStep& step, T& to) {
     if (step.from == (sizeof to == sizeof(float) ? AvroType::Float : AvroType::Double)) return readRaw(to);
-    float narrow = 0;
+    if (step.from == AvroType::Float) {
+      float narrow = 0;
+      if (!readRaw(narrow)) return false;
+      to = narrow;
+      return true;
+    }
     std::int64_t whole = 0;
-    if (step.from == AvroType::Float ? !readRaw(narrow) : !readInteger(step.from, whole)) return false;
+    if (!readInteger(step.from, whole)) return false;
     if (step.resolution == Resolution::Exact && !checkUnrounded(*step.reader, whole)) return false;
-    to = step.from == AvroType::Float ? narrow
-         : step.to == AvroType::Float ? static_cast<float>(whole)
-                                      : static_cast<T>(whole);
+    to = step.to == AvroType::Float ? static_cast<float>(whole) : static_cast<T>(whole);
     return true;
   }
 
@@ -134,7 +138,8 @@ class Decoder : public BinaryInput {
     std::size_t written = 0;
     if (!readIndex(step.links.size(), written)) return false;
     index = step.links[written].index;
-    return index != kNone || unknown(*step.reader, step.writer->names->keys[written]);
+    if (index != kNone) return true;
+    return unknown(*step.reader, step.writer->names->keys[written]);
   }
 
   bool text(const ResolutionStep& step, std::string_view& content) {
@@ -195,7 +200,8 @@ class Decoder : public BinaryInput {
     if (!enter() || !spend(step.links.size() + step.added.size(), kValueCost)) return false;
     const Field* written = step.writer->fields.data();
     for (const ResolutionStep::Link& link : step.links) {
-      if (link.step == nullptr ? !skip(*written->type) : !field(link)) return inField(written->name);
+      const bool isRead = link.step == nullptr ? skip(*written->type) : field(link);
+      if (!isRead) return inField(written->name);
       ++written;
     }
     for (const ResolutionStep::Link& link : step.added) {
@@ -226,9 +232,13 @@ class Decoder : public BinaryInput {
       case FastPath::Bool:
         return readBool(*static_cast<bool*>(to));
       case FastPath::Int:
-        return readInteger(AvroType::Int, number) && std::memcpy(to, &number, 4) != nullptr;
+        if (!readInteger(AvroType::Int, number)) return false;
+        std::memcpy(to, &number, 4);
+        return true;
       case FastPath::Long:
-        return readInteger(step->from, number) && std::memcpy(to, &number, 8) != nullptr;
+        if (!readInteger(step->from, number)) return false;
+        std::memcpy(to, &number, 8);
+        return true;
       case FastPath::Double:
         return real(*step, *static_cast<double*>(to));
       case FastPath::String:

@@ -55,7 +55,8 @@ int branchScore(const Node& branch, const AvroValue& value) {
   }
   switch (branch.type) {
     case AvroType::Record:
-      return !hasFieldsOf(branch, value) ? 1 : branch.fields.size() == value.size() ? 6 : 5;
+      if (!hasFieldsOf(branch, value)) return 1;
+      return branch.fields.size() == value.size() ? 6 : 5;
     case AvroType::Enum:
       return branch.find(Access::text(value)) != kNone ? 5 : 1;
     case AvroType::Fixed:
@@ -80,8 +81,11 @@ std::byte* putRaw(std::byte* at, T value) {
 }
 
 [[gnu::always_inline]] inline std::byte* putString(std::byte* at, std::string_view text) {
-  *at++ = static_cast<std::byte>(2 * text.size());
-  return text.size() <= kShortString && copyShort(text, at) ? at + text.size() : nullptr;
+  *at = static_cast<std::byte>(2 * text.size());
+  ++at;
+  if (text.size() > kShortString) return nullptr;
+  const bool isAscii = copyShort(text, at);
+  return isAscii ? at + text.size() : nullptr;
 }
 
 [[gnu::always_inline]] inline std::byte* putMember(std::byte* at, const Binding* binding, const void* from) {
@@ -320,7 +324,8 @@ class Encoder : public BinaryOutput {
       return refuse("the value fits {} and {}; pass the record's full name to AvroValue::record()",
                     branches[best]->label(), branches[lastBest]->label());
     // A single candidate gives the better message. Of several that do not fit, none is the right one.
-    return most <= 1 && candidates != 1 ? mismatch(node, value) : writeCount(best) && write(*branches[best], value);
+    if (most <= 1 && candidates != 1) return mismatch(node, value);
+    return writeCount(best) && write(*branches[best], value);
   }
 
   [[gnu::noinline]] bool items(const Node& item, const AvroValue& value) {
@@ -337,7 +342,10 @@ class Encoder : public BinaryOutput {
     const auto& names = Access::names(value);
     if (names != node.names && (!names || names->keys != node.names->keys)) return fieldsByName(node, value) && leave();
     const AvroValue* next = value.items().data();
-    const auto fastPath = [&](std::byte* at, const Field& field) { return putValue(at, field.type, *next++); };
+    const auto fastPath = [&](std::byte* at, const Field& field) {
+      const AvroValue* item = next++;
+      return putValue(at, field.type, *item);
+    };
     const auto slowPath = [&](const Field& field) { return write(*field.type, next[-1]) || inField(field.name); };
     return writeEach(node.fields, fastPath, slowPath) && leave();
   }
@@ -347,7 +355,10 @@ class Encoder : public BinaryOutput {
     for (std::size_t i = 0; i < value.size(); ++i) {
       const std::size_t index = node.findOrAlias(value.keys()[i]);
       if (index == kNone) return unknown(node, value.keys()[i]);
-      if (values[index] != nullptr) return refuse("the field has two values") || inField(node.fields[index].name);
+      if (values[index] != nullptr) {
+        refuse("the field has two values");
+        return inField(node.fields[index].name);
+      }
       values[index] = &value.items()[i];
     }
     for (std::size_t i = 0; i < values.size(); ++i) {
@@ -366,7 +377,8 @@ class Encoder : public BinaryOutput {
 
 Status encode(const Binding& binding, const void* value, Bytes& out) {
   Encoder encoder(out);
-  return encoder.finish(encoder.write(&binding, value), *binding.node);
+  const bool isWritten = encoder.write(&binding, value);
+  return encoder.finish(isWritten, *binding.node);
 }
 
 }  // namespace klamm::avro

@@ -105,7 +105,8 @@ class JsonEncoder : public BinaryOutput {
 
   bool spend(std::size_t cost) {
     budget_ -= std::min(cost, budget_);
-    return budget_ > 0 || refuse("the value's defaults and unions expand beyond the limit");
+    if (budget_ > 0) return true;
+    return refuse("the value's defaults and unions expand beyond the limit");
   }
 
   bool mismatch(const Node& node, const JsonTree& json) {
@@ -159,7 +160,8 @@ class JsonEncoder : public BinaryOutput {
     if (!content) return refuse("a raw value must be a string with one character, U+0000 to U+00FF, for each byte");
     if (!spend(content->size())) return false;
     if (!isReal && node.type != AvroType::Fixed) return writeString(*content);
-    const std::size_t size = !isReal ? node.size : node.type == AvroType::Float ? sizeof(float) : sizeof(double);
+    const std::size_t realSize = node.type == AvroType::Float ? sizeof(float) : sizeof(double);
+    const std::size_t size = isReal ? realSize : node.size;
     if (content->size() != size) return refuse("expected {} bytes, but got {}", size, content->size());
     return writeFixed(*content);
   }
@@ -182,7 +184,8 @@ class JsonEncoder : public BinaryOutput {
       if (!isMap && key.text != node.fields[i].name) return refuse("a raw record must have its fields in order");
       if (!isMap && !field(node.fields[i], value)) return false;
     }
-    return !isMap || writeCount(0);
+    if (isMap) writeCount(0);
+    return true;
   }
 
   bool decimal(const Node& node, std::string_view number) {
@@ -321,7 +324,8 @@ class JsonEncoder : public BinaryOutput {
 
 Status encodeDefault(const Node& record, const Field& field, std::size_t& budget, Bytes& out) {
   JsonEncoder encoder(out, budget, std::nullopt);
-  return encoder.finish(encoder.field(field, *field.defaultJson), record);
+  const bool isWritten = encoder.field(field, *field.defaultJson);
+  return encoder.finish(isWritten, record);
 }
 
 Status fromJson(const AvroSchema& schema, std::string_view json, JsonStyle style, Bytes& out) {
@@ -329,7 +333,8 @@ Status fromJson(const AvroSchema& schema, std::string_view json, JsonStyle style
   if (!tree) return fail(ErrorCode::SerializationFailed, tree.error().context());
   std::size_t budget = AvroLimits().baseBytes + 64 * json.size();
   JsonEncoder encoder(out, budget, style);
-  return encoder.finish(encoder.write(Access::root(schema), *tree), Access::root(schema));
+  const bool isWritten = encoder.write(Access::root(schema), *tree);
+  return encoder.finish(isWritten, Access::root(schema));
 }
 
 }  // namespace klamm::avro

@@ -67,7 +67,8 @@ const ResolutionStep* ResolutionPlan::stepFor(const Node& writer, const Node& re
   work_ += 8;
   steps_.push_back(
       {.writer = &writer, .reader = &reader, .from = writer.type, .to = reader.type, .parent = parent, .field = field});
-  return step = &steps_.back();
+  step = &steps_.back();
+  return step;
 }
 
 void ResolutionPlan::resolve(ResolutionStep& step) {

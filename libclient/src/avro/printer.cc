@@ -27,7 +27,10 @@ std::vector<const JsonTree*> distinctItems(const JsonTree& json, bool sortKeys) 
   std::map<std::string_view, std::size_t> places;
   for (const JsonTree* item : json.ordered(sortKeys)) {
     const auto [place, isNew] = places.emplace(item->key, items.size());
-    (isNew ? items.emplace_back() : items[place->second]) = item;
+    if (isNew)
+      items.push_back(item);
+    else
+      items[place->second] = item;
   }
   return items;
 }
@@ -49,10 +52,11 @@ class SchemaPrinter {
       list(node.children, [&](const Node* branch) { type(*branch, space); });
       return;
     }
-    if (node.names && (node.isImported || !defined_.insert(&node).second)) {
+    if (node.names && (node.isImported || defined_.contains(&node))) {
       reference(node.label(), space);
       return;
     }
+    if (node.names) defined_.insert(&node);
     const auto isReserved = [](const JsonTree& item) { return std::ranges::count(kTypeAttributes, item.key) > 0; };
     if (!node.names && node.children.empty() && std::ranges::all_of(node.json->items, isReserved)) {
       text(node.label());
@@ -123,17 +127,15 @@ class SchemaPrinter {
   void defaultValue(const Field& each) {
     const JsonTree* json = each.json->find("default");
     const bool isReal = each.type->type == AvroType::Float || each.type->type == AvroType::Double;
-    if (!isReal || json == nullptr || json->type != JsonTree::Type::String) {
-      copy(json);
-      return;
+    if (isReal && json != nullptr && json->type == JsonTree::Type::String) {
+      const auto quoted = JsonTree::parse(json->text, 0);
+      if (quoted && quoted->type == JsonTree::Type::Number) {
+        key("default");
+        appendJsonReal(out_, quoted->number, false);
+        return;
+      }
     }
-    const auto quoted = JsonTree::parse(json->text, 0);
-    if (!quoted || quoted->type != JsonTree::Type::Number) {
-      copy(json);
-      return;
-    }
-    key("default");
-    appendJsonReal(out_, quoted->number, false);
+    copy(json);
   }
 
   void doc(const JsonTree& json) {

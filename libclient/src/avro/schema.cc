@@ -147,8 +147,9 @@ class SchemaParser {
   }
 
   Node& add(AvroType kind, const JsonTree& json) {
-    setType(state_.nodes.emplace_back(), kind, json);
-    return state_.nodes.back();
+    Node& node = state_.nodes.emplace_back();
+    setType(node, kind, json);
+    return node;
   }
 
   /// Returns the position of a node that has only its name so far.
@@ -237,22 +238,33 @@ class SchemaParser {
     return {};
   }
 
+  /// Returns the attribute that defines a record, an enum or a fixed type.
+  Result<const JsonTree*> bodyOf(AvroType kind, const JsonTree& json) const {
+    if (kind == AvroType::Record) return attribute(json, "fields", Json::Array);
+    if (kind == AvroType::Enum) return attribute(json, "symbols", Json::Array);
+    return attribute(json, "size");
+  }
+
+  Status parseBody(Node& node, const JsonTree& body) {
+    if (node.type == AvroType::Record) return fields(node, body);
+    if (node.type == AvroType::Enum) return symbols(node, body);
+    return size(node, body);
+  }
+
   Result<const Node*> definition(AvroType kind, const JsonTree& json, std::string_view space) {
     KLAMM_TRY_ASSIGN(const std::string name, fullName(json, space));
     const std::size_t outerPath = path_.size();
     if (path_.empty()) path_ = shortName(name);
-    const std::string_view key = kind == AvroType::Record ? "fields" : kind == AvroType::Enum ? "symbols" : "size";
-    KLAMM_TRY_ASSIGN(const JsonTree* body, attribute(json, key, kind == AvroType::Fixed ? Json::Null : Json::Array));
+    KLAMM_TRY_ASSIGN(const JsonTree* body, bodyOf(kind, json));
     const std::size_t position = declare(name);
     undefined_.erase(name);
     Node& node = state_.nodes[position];
     setType(node, kind, json);
-    const Node& first = state_.nodes[state_.named.emplace(node.label(), position).first->second];
+    const auto named = state_.named.emplace(node.label(), position).first;
+    const Node& first = state_.nodes[named->second];
     definedIn_.emplace(&first, document_);
     KLAMM_TRY(aliases(json, namespaceOf(node.label()), node.aliases));
-    KLAMM_TRY(kind == AvroType::Record ? fields(node, *body)
-              : kind == AvroType::Enum ? symbols(node, *body)
-                                       : size(node, *body));
+    KLAMM_TRY(parseBody(node, *body));
     if (&first != &node && !isCopy(first, node)) return definedTwice(first);
     path_.resize(outerPath);
     return &first;

@@ -32,7 +32,8 @@ class JsonDecoder : public BinaryInput {
   using Kind = LogicalType::Kind;
 
   bool fits(std::size_t more) {
-    return out_.size() + more <= maxBytes_ || refuse("the JSON exceeds {} bytes", maxBytes_);
+    if (out_.size() + more <= maxBytes_) return true;
+    return refuse("the JSON exceeds {} bytes", maxBytes_);
   }
 
   bool put(std::string_view part) {
@@ -42,7 +43,10 @@ class JsonDecoder : public BinaryInput {
 
   bool text(std::string_view content, bool isBytes = false) {
     if (!fits(content.size()) || !spend(content.size())) return false;
-    (isBytes ? appendJsonBytes : appendJsonText)(out_, content);
+    if (isBytes)
+      appendJsonBytes(out_, content);
+    else
+      appendJsonText(out_, content);
     return true;
   }
 
@@ -64,7 +68,8 @@ class JsonDecoder : public BinaryInput {
     const LogicalType logical = isReadable_ ? logicalTypeOf(node) : LogicalType();
     if (logical.kind == Kind::None) return put(std::to_string(number));
     const auto time = timeText(logical, number);
-    return time ? text(*time) : openRaw() && put(std::to_string(number)) && put("}");
+    if (time) return text(*time);
+    return openRaw() && put(std::to_string(number)) && put("}");
   }
 
   /// Prints a string, bytes or a fixed value.
@@ -77,7 +82,8 @@ class JsonDecoder : public BinaryInput {
         return number ? fits(number->size()) && put('"' + *number + '"') : raw(bytes);
       }
       case Kind::Uuid:
-        return !isString ? text(uuidText(asBytes(bytes))) : uuidBytes(bytes) ? text(bytes) : raw(bytes);
+        if (!isString) return text(uuidText(asBytes(bytes)));
+        return uuidBytes(bytes) ? text(bytes) : raw(bytes);
       case Kind::Opaque:
         return raw(bytes);
       default:
@@ -163,7 +169,11 @@ class JsonDecoder : public BinaryInput {
       if (!put(":") || !print(*field.type)) return inField(field.name);
     }
     const bool isAmbiguous = isBare && node.fields.size() == 1 && resemblesWrapper(node, node.fields[0].name, colon);
-    return (isAmbiguous ? closeAsList(start, {colon}) : put("}")) && leave();
+    if (isAmbiguous)
+      closeAsList(start, {colon});
+    else
+      put("}");
+    return leave();
   }
 
   [[nodiscard]] bool resemblesWrapper(const Node& node, std::string_view onlyKey, std::size_t colon) const {

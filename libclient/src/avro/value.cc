@@ -19,7 +19,8 @@ void requireType(const AvroValue& value, AvroType first, AvroType second) {
 }
 
 AvroValue withNames(AvroValue value, AvroType type, std::string typeName, AvroValue::Entries entries = {}) {
-  auto& names = avro::Access::names(value) = std::make_shared<detail::AvroNames>();
+  auto& names = avro::Access::names(value);
+  names = std::make_shared<detail::AvroNames>();
   avro::Access::type(value) = type;
   names->type = std::move(typeName);
   names->keys.reserve(entries.size());
@@ -162,8 +163,8 @@ std::span<const std::string> AvroValue::keys() const noexcept {
 
 const AvroValue* AvroValue::find(std::string_view key) const noexcept {
   const auto all = keys();
-  for (std::size_t i = all.size(); i-- > 0;)
-    if (all[i] == key) return &items_[i];
+  for (std::size_t i = all.size(); i > 0; --i)
+    if (all[i - 1] == key) return &items_[i - 1];
   return nullptr;
 }
 

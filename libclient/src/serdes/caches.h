@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/check.h"
 #include "base/mutex.h"
 
 namespace klamm::serdes {
@@ -35,6 +36,7 @@ class LruCache {
       entries_.splice(entries_.begin(), added);
     }
     entries_.front().second = std::move(value);
+    KLAMM_CHECK(index_.size() == entries_.size() && entries_.front().first == key);
     if (entries_.size() <= capacity_) return;
     index_.erase(entries_.back().first);
     entries_.pop_back();

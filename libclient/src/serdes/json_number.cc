@@ -33,7 +33,10 @@ JsonNumber splitNumber(std::string_view text) {
 JsonNumber JsonNumber::of(std::string_view text) {
   JsonNumber number = splitNumber(text);
   if (number.sign == 0) return {};
-  for (; number.digits.back() == '0'; ++number.exponent) number.digits.pop_back();
+  while (number.digits.back() == '0') {
+    number.digits.pop_back();
+    ++number.exponent;
+  }
   return number;
 }
 

@@ -53,10 +53,11 @@ class PatternTranslator {
   /// of a large repeat, and has no limit this way.
   std::optional<std::pair<std::string, RepeatCounts>> runWithoutLength() {
     if (!take("^") || rest_.empty() || startsWithAny("()") || startsWithoutCharacter()) return std::nullopt;
-    const auto one = atom();
-    const auto counts = one && take("{") ? takeCounts() : std::nullopt;
+    const auto character = atom();
+    if (!character || !take("{")) return std::nullopt;
+    const auto counts = takeCounts();
     if (!counts || rest_ != "$") return std::nullopt;
-    return std::pair('^' + one->text + "*$", *counts);
+    return std::pair('^' + character->text + "*$", *counts);
   }
 
  private:
@@ -131,8 +132,8 @@ class PatternTranslator {
     if (take(".")) return Fragment{R"([^\n\r\x{2028}\x{2029}])"};
     if (take("[")) return characterClass();
     if (rest_[0] == ']' && mayBeInJavaClass_) return badPattern("its brackets are ambiguous; escape the inner ones");
-    KLAMM_TRY_ASSIGN(const Characters one, characters());
-    return Fragment{one.set.empty() ? one.text() : '[' + one.set + ']'};
+    KLAMM_TRY_ASSIGN(const Characters matched, characters());
+    return Fragment{matched.set.empty() ? matched.text() : '[' + matched.set + ']'};
   }
 
   Result<Fragment> characterClass() {
@@ -213,7 +214,8 @@ class PatternTranslator {
     const bool isCategory = name.size() <= 2 && name != "Yi";
     if (!isOpened || !take("}") || name == "C" || name == "Any" || isCategory == isScript)
       return badPattern("\\p supports only short categories such as {Lu}, and scripts such as {Script=Greek}");
-    if (++properties_ > kMaxProperties) return patternTooLarge();
+    ++properties_;
+    if (properties_ > kMaxProperties) return patternTooLarge();
     return Characters{0, fmt::format("\\{}{{{}}}", letter, name)};
   }
 
@@ -245,14 +247,16 @@ class PatternTranslator {
     auto [min, max, isOpen] = counts;
     const int step = kMaxRe2Repeat / fragment.repeats;
     fragment.repeats *= std::clamp(max, 1, step);
-    const std::string one = std::exchange(fragment.text, {});
+    const std::string repeated = std::exchange(fragment.text, {});
     std::string closing;
-    for (; max > step; max -= step, min = std::max(0, min - step)) {
-      fragment.text += fmt::format("{}{}{{{}}}", min < step ? "(?:" : "", one, step);
-      if (min < step) closing.insert(0, fmt::format("|{}{{{},{}}})", one, min, step - 1));
+    while (max > step) {
+      fragment.text += fmt::format("{}{}{{{}}}", min < step ? "(?:" : "", repeated, step);
+      if (min < step) closing.insert(0, fmt::format("|{}{{{},{}}})", repeated, min, step - 1));
       if (fragment.text.size() > kMaxTranslatedBytes) return patternTooLarge();
+      max -= step;
+      min = std::max(0, min - step);
     }
-    fragment.text += fmt::format("{}{{{},{}}}{}", one, min, isOpen ? "" : std::to_string(max), closing);
+    fragment.text += fmt::format("{}{{{},{}}}{}", repeated, min, isOpen ? "" : std::to_string(max), closing);
     return {};
   }
 

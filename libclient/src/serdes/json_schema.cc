@@ -59,8 +59,10 @@ std::string resolveUrl(std::string base, std::string_view url) {
   if (url.starts_with('/')) return base.substr(0, root).append(url);
   if (root != 0 && root == base.size()) base += '/';
   base.erase(base.rfind('/') + 1);
-  for (; url.starts_with("./") || url.starts_with("../"); url.remove_prefix(url.find('/') + 1))
+  while (url.starts_with("./") || url.starts_with("../")) {
     if (url[1] == '.' && base.size() > root + 1) base.erase(base.rfind('/', base.size() - 2) + 1);
+    url.remove_prefix(url.find('/') + 1);
+  }
   return base.append(url);
 }
 
@@ -73,7 +75,12 @@ const JsonTree* followPointer(const JsonTree* node, std::string_view pointer) {
     std::string key;
     for (std::size_t at = 0; at < token.size(); ++at) {
       const bool isEscape = token[at] == '~' && (token[at + 1] == '0' || token[at + 1] == '1');
-      key += !isEscape ? token[at] : token[++at] == '0' ? '~' : '/';
+      if (isEscape) {
+        ++at;
+        key += token[at] == '0' ? '~' : '/';
+      } else {
+        key += token[at];
+      }
     }
     const std::size_t index = parseDecimal<std::size_t>(key).value_or(node->items.size());
     node = node->type == JsonType::Array && index < node->items.size() ? &node->items[index] : memberOf(node, key);
@@ -152,7 +159,9 @@ class SchemaLinker {
         named_[*base + (id->text[0] == '#' ? "" : "#") + id->text] = &schema;
       } else if (const std::string url = resolveUrl(*base, id->text.substr(0, id->text.find('#'))); url != *base) {
         // If two documents have one id, each must still find its own definitions.
-        base = &named_.emplace(find(url) ? fmt::format("{}?{}", url, named_.size()) : url, &schema).first->first;
+        std::string uniqueUrl = find(url) ? fmt::format("{}?{}", url, named_.size()) : url;
+        const auto entry = named_.emplace(std::move(uniqueUrl), &schema).first;
+        base = &entry->first;
       }
     }
     return base;
@@ -162,7 +171,8 @@ class SchemaLinker {
     if (schema.type != JsonType::Object && schema.type != JsonType::Boolean)
       return malformedSchema(fmt::format("{} must be an object, true or false, but is {}", path_, excerptOf(schema)));
     if (bases_.contains(&schema)) return {};
-    base = bases_[&schema] = identify(schema, base);
+    base = identify(schema, base);
+    bases_[&schema] = base;
     if (base->size() > kMaxUrlSize) return malformedSchema(fmt::format("an id is longer than {} bytes", kMaxUrlSize));
     if (named_.size() > kMaxNames)
       return malformedSchema(fmt::format("it has more than {} ids and anchors", kMaxNames));
@@ -206,11 +216,13 @@ Status JsonSchemaGraph::load(JsonTree schema, const std::vector<SchemaSource::Im
   for (const auto& [name, imported, origin, isUnused] : imports) {
     auto document = JsonTree::parse(imported, kMaxJsonSchemaDepth);
     if (!document) return malformedSchema(fmt::format("reference '{}': {}", name, document.error().context()));
-    KLAMM_TRY(linker.add(documents.emplace_back(*std::move(document)), name));
+    documents.push_back(*std::move(document));
+    KLAMM_TRY(linker.add(documents.back(), name));
   }
-  KLAMM_TRY(linker.add(documents.emplace_back(std::move(schema)), ""));
+  documents.push_back(std::move(schema));
+  KLAMM_TRY(linker.add(documents.back(), ""));
   KLAMM_TRY(linker.link());
-  for (JsonTree& one : documents) linker.disableSiblingsOfRefs(one, isOldDraft(documents.back(), true));
+  for (JsonTree& document : documents) linker.disableSiblingsOfRefs(document, isOldDraft(documents.back(), true));
   return {};
 }
 

@@ -97,8 +97,15 @@ class Validation {
       if ((rule->types & type) != 0 && !rule->check(*this, *rule, value)) broken = &*rule;
     }
     --depth_;
-    if (!broken || !failure.rule) failure = {broken, &value, broken ? failure.missing : nullptr};
-    return !broken;
+    if (!broken) {
+      failure = {};
+      return true;
+    }
+    if (!failure.rule) {  // otherwise a subschema has named a more exact cause
+      failure.rule = broken;
+      failure.value = &value;
+    }
+    return false;
   }
 
   /// Tries a subschema that a valid value may fail, such as the one in "if".
@@ -109,7 +116,10 @@ class Validation {
   }
 
   bool follow(const Rules& target, const JsonTree& value) {
-    if (refsLeft_-- == 0) isOverLimit = true;
+    if (refsLeft_ == 0)
+      isOverLimit = true;
+    else
+      --refsLeft_;
     return matches(target, value);
   }
 
@@ -248,7 +258,8 @@ bool checkDependencies(Validation& run, const Rule& rule, const JsonTree& value)
   for (std::size_t i = 0; i < rule.subschemas.size(); ++i) {
     const JsonTree& entry = rule.keyword->items[i];
     if (!memberOf(&value, entry.key)) continue;
-    if (!(rule.subschemas[i] ? run.matches(*rule.subschemas[i], value) : hasAll(run, entry, value))) return false;
+    const bool holds = rule.subschemas[i] ? run.matches(*rule.subschemas[i], value) : hasAll(run, entry, value);
+    if (!holds) return false;
   }
   return true;
 }
@@ -266,7 +277,8 @@ bool checkAlternatives(Validation& run, const Rule& rule, const JsonTree& value)
   int count = 0;
   Validation::Failure inner;
   for (const Rules* schema : rule.subschemas) {
-    if (run.matches(*schema, value) && ++count == (kOnlyOne ? 2 : 1)) break;
+    if (run.matches(*schema, value)) ++count;
+    if (count == (kOnlyOne ? 2 : 1)) break;
     if (run.failure.rule && (run.failure.value != &value || run.failure.missing)) inner = run.failure;
   }
   run.failure = count == 0 ? inner : Validation::Failure();
@@ -279,7 +291,8 @@ bool checkNot(Validation& run, const Rule& rule, const JsonTree& value) {
 
 /// The subschemas are those of "if", "then" and "else".
 bool checkCondition(Validation& run, const Rule& rule, const JsonTree& value) {
-  const Rules* branch = rule.subschemas[run.probe(*rule.subschemas[0], value) ? 1 : 2];
+  const bool holds = run.probe(*rule.subschemas[0], value);
+  const Rules* branch = rule.subschemas[holds ? 1 : 2];
   return !branch || run.matches(*branch, value);
 }
 
@@ -387,17 +400,20 @@ class CompiledSchema {
       return refuse(
           "cannot validate: the value is too deep, or the schema's $ref keywords form a cycle or take too many steps");
     if (isValid) return {};
-    const auto [rule, where, missing] = run.failure;
     std::string path = "$";
-    appendPath(*value, where, path);
-    const std::string cause = missing ? fmt::format("it lacks the property '{}'", missing->text)
-                              : rule->keyword
-                                  ? fmt::format("it violates {} {}", rule->keyword->key, excerptOf(*rule->keyword))
-                                  : "no value is allowed there";
+    appendPath(*value, run.failure.value, path);
+    const std::string cause = causeOf(run.failure);
     return refuse(fmt::format("the value does not match its JSON schema at {}: {}", path, cause));
   }
 
  private:
+  static std::string causeOf(const Validation::Failure& failure) {
+    if (failure.missing) return fmt::format("it lacks the property '{}'", failure.missing->text);
+    if (const JsonTree* keyword = failure.rule->keyword)
+      return fmt::format("it violates {} {}", keyword->key, excerptOf(*keyword));
+    return "no value is allowed there";
+  }
+
   static tl::unexpected<Error> unusable(const JsonTree& keyword, std::string_view cause) {
     return fail(ErrorCode::IllegalArgument, fmt::format("{} {}: {}", keyword.key, excerptOf(keyword), cause));
   }

@@ -49,7 +49,7 @@ ProtoOutline::ProtoOutline(std::string_view text) {
   std::vector<std::size_t> open{0};
   std::size_t otherBlocks = 0;  // inside the innermost message: enums, oneofs, options and so on
   std::vector<std::string_view> words;
-  for (std::string_view token; !(token = takeProtoToken(text)).empty();) {
+  for (std::string_view token = takeProtoToken(text); !token.empty(); token = takeProtoToken(text)) {
     if (token != "{" && token != "}" && token != ";") {
       words.push_back(token);
       continue;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/check.h"
 #include "base/peer_text.h"
 #include "client/config/checked_config.h"
 #include "http/client.h"
@@ -245,7 +246,7 @@ std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitOrClaim(const
     }
     if (outage_ && now < outage_->heldUntil) return outage_;
     if (running_.insert(query.key).second) return nullptr;
-    // Another thread may take the next turn first, so a new miss must end the wait too.
+    // Another thread may claim the key first, so a new miss must end the wait too.
     const auto isOver = [&, before = failures_.find(query.key)]() KLAMM_REQUIRES(mutex_) {
       return !running_.contains(query.key) || failures_.find(query.key) != before;
     };
@@ -263,7 +264,10 @@ std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitOrClaim(const
 void RegistryClient::cacheResult(const Query& query, Lookup lookup, int status) {
   const auto kept = std::make_shared<const Lookup>(std::move(lookup));
   const MutexLock lock(mutex_);
-  (kept->result ? successes_ : failures_).put(query.key, kept);
+  KLAMM_CHECK(running_.contains(query.key));  // only the thread that has claimed a key stores its result
+  KLAMM_CHECK(!kept->isMiss || (!kept->result && query.writer == nullptr));
+  LruCache<Lookup>& cache = kept->result ? successes_ : failures_;
+  cache.put(query.key, kept);
   if (kept->result) {
     highestId_ = std::max(highestId_.load(), (*kept->result)->registered.id);
     lastUnavailable_.clear();

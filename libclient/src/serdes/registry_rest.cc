@@ -190,7 +190,8 @@ Result<T> RegistryCall::fetch(Request request, const Parse& parse) {
     const auto rules = asDataRules(json);
     if (!rules) return false;
     rules_ = *rules;
-    return (value = parse(json)).has_value();
+    value = parse(json);
+    return value.has_value();
   };
   KLAMM_TRY(send(request));
   return *std::move(value);
@@ -201,10 +202,12 @@ Status RegistryCall::send(const Request& request) {
   outcome_ = {{ErrorCode::RegistryUnavailable, "schema.registry.timeout.ms has elapsed"}};
   if (request.hasBadSubject) outcome_ = {{ErrorCode::IllegalArgument, "the name is invalid"}};
   TimePoint next = connection_.now();
-  for (std::int64_t retries = 0; outcome_.error.retriable() && retries <= settings.maxRetries && next < deadline_;) {
+  std::int64_t retries = 0;
+  while (outcome_.error.retriable() && retries <= settings.maxRetries && next < deadline_) {
     KLAMM_TRY(connection_.sleepUntil(next, isInterrupted_));
     outcome_ = tryEachServer(request);
-    next = connection_.now() + settings.backoff.after(++retries, systemRandom());
+    ++retries;
+    next = connection_.now() + settings.backoff.after(retries, systemRandom());
   }
   if (!outcome_.error) return {};
   KLAMM_TRY(connection_.sleepUntil({}, isInterrupted_));
@@ -353,8 +356,8 @@ Result<std::vector<std::int32_t>> RegistryCall::remove(std::string_view subject,
                                                        bool permanent) {
   const std::string rest = (version ? versionPath(*version) : "") + (permanent ? "?permanent=true" : "");
   const auto parse = [](const JsonTree& json) {
-    const auto one = asInt(json);
-    return one ? std::vector{*one} : asList<std::int32_t, asInt>(json);
+    const auto deleted = asInt(json);
+    return deleted ? std::vector{*deleted} : asList<std::int32_t, asInt>(json);
   };
   return fetch<std::vector<std::int32_t>>(
       Request::about(subject, version ? "delete a version of" : "delete", "DELETE", rest), parse);

@@ -86,7 +86,9 @@ Result<AvroSchema> parseAvro(const SchemaSource& source, AvroValidation validati
 }
 
 std::string_view schemaTypeName(SchemaType type) noexcept {
-  return type == SchemaType::Avro ? "AVRO" : type == SchemaType::Protobuf ? "PROTOBUF" : "JSON";
+  if (type == SchemaType::Avro) return "AVRO";
+  if (type == SchemaType::Protobuf) return "PROTOBUF";
+  return "JSON";
 }
 
 std::optional<SchemaType> schemaTypeNamed(std::string_view name) noexcept {

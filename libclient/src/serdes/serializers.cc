@@ -34,12 +34,12 @@ class RegistrySerializer final : public detail::UntypedSerializer {
   void prepare(std::string_view topic, SerializationRole role) override { writerFor(topic, role); }
 
   void serialize(const SerializationContext& context, const void* value, Bytes& out) override {
-    const TopicWriter* target =
+    const TopicWriter* writer =
         (context.role == SerializationRole::Key ? keys_ : values_).topics.findPinned(context.topic);
-    const auto owner = target == nullptr ? writerFor(context.topic, context.role) : nullptr;
-    if (owner) target = owner.get();
-    target->tag.write(context.role, context.headers, out);
-    if (target->payload.write) target->payload.write(value, out);
+    const auto owner = writer == nullptr ? writerFor(context.topic, context.role) : nullptr;
+    if (owner) writer = owner.get();
+    writer->tag.write(context.role, context.headers, out);
+    if (writer->payload.write) writer->payload.write(value, out);
   }
 
  private:
@@ -59,13 +59,13 @@ class RegistrySerializer final : public detail::UntypedSerializer {
 
   std::shared_ptr<const TopicWriter> writerFor(std::string_view topic, SerializationRole which) {
     RoleWriters& role = which == SerializationRole::Key ? keys_ : values_;
-    auto target = role.topics.find(topic);
-    if (!target || (target->expiresAt && client_->connection().now() >= *target->expiresAt)) [[unlikely]] {
-      target = choose(topic, role.settings);
-      role.topics.put(topic, target, !target->expiresAt);
+    auto writer = role.topics.find(topic);
+    if (!writer || (writer->expiresAt && client_->connection().now() >= *writer->expiresAt)) [[unlikely]] {
+      writer = choose(topic, role.settings);
+      role.topics.put(topic, writer, !writer->expiresAt);
     }
-    if (target->failure) throwError(target->failure);
-    return target;
+    if (writer->failure) throwError(writer->failure);
+    return writer;
   }
 
   std::shared_ptr<const TopicWriter> choose(std::string_view topic, const WriterSettings& settings) {
@@ -76,22 +76,22 @@ class RegistrySerializer final : public detail::UntypedSerializer {
     if (type == SchemaType::Avro && !settings.usesOwnSchema()) request.schema.reset();  // forOther() compares them
     const auto chosen = orThrow(client_->writerSchema(request));
     const RegisteredSchema& registered = chosen->registered;
-    auto target = std::make_shared<TopicWriter>();
-    if (settings.latestTtl) target->expiresAt = client_->connection().now() + *settings.latestTtl;
+    auto writer = std::make_shared<TopicWriter>();
+    if (settings.latestTtl) writer->expiresAt = client_->connection().now() + *settings.latestTtl;
     try {
       if (registered.schema.type != type)
         throwError({ErrorCode::SerializationFailed, "it " + wrongType(registered.schema.type, type)});
       const bool usesOwn = settings.usesOwnSchema() && !request.needsSource;
-      target->payload = usesOwn ? format_.own : format_.forOther(chosen->source, settings);
-      target->tag = orThrow(SchemaTag::of(registered, settings.form, target->payload.messagePath));
+      writer->payload = usesOwn ? format_.own : format_.forOther(chosen->source, settings);
+      writer->tag = orThrow(SchemaTag::of(registered, settings.form, writer->payload.messagePath));
     } catch (const KafkaException& thrown) {  // kept briefly, so that each further record does not cause a request
       const Error& error = thrown.error();
-      target->failure = {
+      writer->failure = {
           error.code() == ErrorCode::IllegalArgument ? ErrorCode::SerializationFailed : error.code(),
           fmt::format("cannot write to topic '{}' with schema id {}: {}", topic, registered.id, error.context())};
-      target->expiresAt = client_->connection().now() + Millis(1000);
+      writer->expiresAt = client_->connection().now() + Millis(1000);
     }
-    return target;
+    return writer;
   }
 
   const std::shared_ptr<RegistryClient> client_;

@@ -54,7 +54,9 @@ struct SettingsReader {
     int index = 0;
     for (const auto& [javaName, shortName] : classes) {
       if (value == lowerCase(javaName) || value == shortName) return index;
-      known += fmt::format("{}{} ({})", index++ == 0 ? "" : ", ", shortName, javaName);
+      if (index > 0) known += ", ";
+      known += fmt::format("{} ({})", shortName, javaName);
+      ++index;
     }
     return badSetting("{}={} is invalid: the value must be one of {}", name,
                       hideExpanded(config.properties(), text(name)), known);
