@@ -57,13 +57,9 @@ class Block:
             return self.language
         if len(self.words) == 1 and self.words[0].endswith(".cc"):
             return "source"
-        return (
-            "program"
-            if re.search(r"\bint main\(", self.code)
-            else "test"
-            if re.search(r"^TEST(_F)?\(", self.code, re.M)
-            else "fragment"
-        )
+        if re.search(r"\bint main\(", self.code):
+            return "program"
+        return "test" if re.search(r"^TEST(_F)?\(", self.code, re.M) else "fragment"
 
     @property
     def place(self):

@@ -41,7 +41,8 @@ def failures(wheel, files, work):
         version = re.search(r"^python=(.*)", (CONDA / pins).read_text(), re.M)[1]
         python = install(wheel, version, work)
         for file in files:
-            print(title := f"{file.name} on Python {version}", flush=True)
+            title = f"{file.name} on Python {version}"
+            print(title, flush=True)
             command = [python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-o", "faulthandler_timeout=120", file]
             if subprocess.run(command, cwd=work, env=environment, timeout=600).returncode:
                 yield title

@@ -34,7 +34,8 @@ def gcc11(environment, tree):
 
 def musl(environment, tree):
     """Like gcc11(). It builds the libraries, because conda-forge has none for musl."""
-    os.environ["ZIG_GLOBAL_CACHE_DIR"] = os.environ["ZIG_LOCAL_CACHE_DIR"] = str(tree / "zig")
+    os.environ["ZIG_GLOBAL_CACHE_DIR"] = str(tree / "zig")
+    os.environ["ZIG_LOCAL_CACHE_DIR"] = str(tree / "zig")
     zig, target = shlex.quote(str(environment / "bin" / "zig")), f"{os.uname().machine}-linux-musl"
     cc, cxx, prefix = tree / "cc", tree / "c++", tree / "prefix"
     options = "-O0 -g0 -fno-sanitize=undefined"

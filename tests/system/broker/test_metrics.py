@@ -75,7 +75,7 @@ class Metrics(SystemTest):
 
     def test_counts_equal_the_traffic(self):
         broker, wire = self.start_with_topic()
-        sent = received = 0
+        sent, received = 0, 0
         for acks, partitions in [(1, [0]), (0, [1]), (-1, [0, 7, 8])]:
             data = [{"index": index, "records": one_record_batch()} for index in partitions]
             frame = request_frame("Produce", 7, {"acks": acks, "topicData": [{"name": "t", "partitionData": data}]})

@@ -202,7 +202,8 @@ class Profile:
                     elif kind in self.rows:
                         self.rows[kind].append(line[2:-1])
                     elif kind == b"c" and int(line[2:], 16) > SAMPLE_MS * len(self.samples):
-                        self.samples.append(self.by_stack(live := +live))
+                        live = +live  # drops the counts that are not positive
+                        self.samples.append(self.by_stack(live))
 
     def numbers(self, kind, index):
         return [int(word, 16) for word in self.rows[kind][index].split()]
@@ -228,7 +229,9 @@ class Profile:
         early, late = self.samples[fifth : 2 * fifth], self.samples[-fifth - 1 : -1]
         before, after = (min(sum(sample.values()) for sample in part) for part in (early, late))
         print(f"node {node}: the least live heap went from {before // 1000} to {after // 1000} KB")
-        growth = {stack: min(sample[stack] for sample in late) - max(sample[stack] for sample in early) for stack in late[-1]}
+        growth = {
+            stack: min(sample[stack] for sample in late) - max(sample[stack] for sample in early) for stack in late[-1]
+        }
         grown = [stack for stack, size in growth.items() if size > LEAK_BYTES_PER_ROUND * rounds]
         # A queue keeps the capacity of its largest burst. A list that leaks doubles at least twice in this time.
         leaks = {stack: growth[stack] for stack in grown if len({sample[stack] for sample in self.samples[fifth:]}) > 2}

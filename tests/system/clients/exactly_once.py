@@ -341,7 +341,9 @@ def main():
         if options.application in (None, name)
         for number in range(options.runs or kind.runs)
     ]
-    passed = sum(stress.run_all(lambda arguments: run_seed(*arguments, options.node_kills, cluster_kind), runs, options.jobs))
+    passed = sum(
+        stress.run_all(lambda arguments: run_seed(*arguments, options.node_kills, cluster_kind), runs, options.jobs)
+    )
     print(f"transactions: {passed} of {len(runs)} runs were exact")
     return int(passed < len(runs))
 

@@ -99,7 +99,8 @@ class MixedGroup:
         self.broker, self.broker_lock, self.scenario, self.started = broker, broker_lock, scenario, started
         self.rng = random.Random(f"{scenario} {seed}")
         self.partitions = PARTITIONS
-        self.topic = self.group = scenario
+        self.topic = scenario
+        self.group = scenario
         self.stages, self.rolls = stages_of(scenario, seed), 0
         self.stage = self.stages[0]
         # With KIP-848, a static member keeps its instance id until it leaves or its session expires.
@@ -432,7 +433,11 @@ def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
         broker.restarted_ms = 0
         (broker.home / "producer.properties").write_text("metadata.max.age.ms=2000\n")
         lock = threading.Lock()
-        return all(stress.run_all(lambda scenario: run_scenario(broker, lock, scenario, seed, rounds), scenarios, len(scenarios)))
+        return all(
+            stress.run_all(
+                lambda scenario: run_scenario(broker, lock, scenario, seed, rounds), scenarios, len(scenarios)
+            )
+        )
 
 
 def main():

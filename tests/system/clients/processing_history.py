@@ -32,7 +32,9 @@ def check_outcomes(records, events, letters):
         record = by_position[position(event)]
         assert (event.key, event.timestamp) == (record.key, record.timestamp), f"{event} differs from {record}"
     handled, dead = {position(event) for event in events if event.kind == "done"}, set(map(origin, letters))
-    missing = [record for record in records if position(record) not in (dead if fatal_attempt(record.value) else handled)]
+    missing = [
+        record for record in records if position(record) not in (dead if fatal_attempt(record.value) else handled)
+    ]
     assert not missing, f"{len(missing)} records are missing, first {missing[0]}"
 
 

@@ -51,7 +51,8 @@ class ServiceTrial(processing_kills.Groups):
         super().__init__(cluster, rng)
         for topic in (ORDERS, INVOICES):
             self.tool("topics", "--create", "--topic", topic, "--partitions", processing_kills.PARTITIONS)
-        self.port, registry_port = ports = reserve_ports(2)
+        ports = reserve_ports(2)
+        self.port, registry_port = ports
         stack.callback(release_ports, ports)
         self.accepted, self.stopping = [], threading.Event()
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(CALLERS))

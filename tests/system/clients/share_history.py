@@ -42,7 +42,9 @@ def check_not_delivered_again(deliveries):
 
     A slow member may still return a record that it got from a dead leader, but it cannot acknowledge that record.
     """
-    for accepted in (delivery for delivery in deliveries if delivery.acknowledgement == "accept" and delivery.confirmed):
+    for accepted in (
+        delivery for delivery in deliveries if delivery.acknowledgement == "accept" and delivery.confirmed
+    ):
         for later in (delivery for delivery in deliveries if delivery.time > accepted.confirmed):
             is_stale = not later.confirmed and later.member_start <= accepted.confirmed
             assert is_stale, f"an accepted record is delivered again: {accepted}, and then {later}"

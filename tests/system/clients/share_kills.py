@@ -132,7 +132,9 @@ class ShareTrial(processing_kills.Groups):
             letters[tuple(record)] = count
         assert letters, "there are no dead letters"
         records = [(partition, offset) for partition, end in self.finished.items() for offset in range(end)]
-        deliveries = [partition for make in self.groups for process in make.members for partition in make.deliveries(process)]
+        deliveries = [
+            partition for make in self.groups for process in make.members for partition in make.deliveries(process)
+        ]
         share_history.check(records, deliveries, letters)
         failed = sum(not partition.confirmed for partition in deliveries)
         return (

@@ -17,7 +17,7 @@ class ConsumerProtocolTest(SystemTest):
 
     def share_and_hand_over(self, make, subscription=None):
         """One member reads alone, then beside a second one, which then reads alone. No record is read twice."""
-        topic = group = make
+        topic, group = make, make
         harness.create_served_topic(self.broker.bootstrap, topic, PARTITIONS)
         settings = {"group.id": group, "group.protocol": "consumer"}
         with clients() as started, self.broker.connect() as wire:

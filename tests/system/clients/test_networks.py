@@ -268,7 +268,9 @@ class OnKlamm(Networks, SystemTest):
         harness.create_served_topic(self.plain, "portal")
         pages = iter([responding(b"HTTP/1.1 200 OK\r\n\r\n<html>Please log in</html>")] * 2)
         proxy = self.enterContext(
-            serving(lambda client: next(pages, lambda connection: forward(connection, self.proxy_ports["http"]))(client))
+            serving(
+                lambda client: next(pages, lambda connection: forward(connection, self.proxy_ports["http"]))(client)
+            )
         )
         code, output = quick("send", self.at["TLS"], [*self.tls, f"klamm.proxy=http://{proxy}"], "portal", "tea")
         self.assertEqual(code, 0, output)

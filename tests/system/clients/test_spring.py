@@ -86,7 +86,9 @@ class SpringTest(harness.SystemTest):
 
     def test_both_wait_for_the_back_off_that_either_has_set(self):
         groups = {"k": self.ours, "s": self.spring}
-        times = {(name, event.key, event.attempt): event.time for name in groups for event in of_kind(groups[name], "start")}
+        times = {
+            (name, event.key, event.attempt): event.time for name in groups for event in of_kind(groups[name], "start")
+        }
         for (reader, plan, attempt), time in times.items():
             if attempt > 1:
                 writer, delay, topic = plan[attempt - 2], DELAYS[attempt - 2], RETRY_TOPICS[attempt - 2]

@@ -10,11 +10,13 @@ TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = 2, 3, 4, 5
 ANY, MATCH, LITERAL, PREFIXED = 1, 2, 3, 4
 DENY, ALLOW = 2, 3
 ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS = range(2, 11)
-TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, TRANSACTION_DENIED = DENIALS = 29, 30, 31, 53
+TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, TRANSACTION_DENIED = 29, 30, 31, 53
+DENIALS = TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, TRANSACTION_DENIED
 
 USERS = ["alice", "bob", "root"]
 NAMES = ["a", "ab", "abc", "b"]  # each is a topic, a group and a transactional id
-EMPTY_SHARE_GROUP, BUSY_SHARE_GROUP = SHARE_GROUPS = ["aa", "abe"]
+EMPTY_SHARE_GROUP, BUSY_SHARE_GROUP = "aa", "abe"
+SHARE_GROUPS = [EMPTY_SHARE_GROUP, BUSY_SHARE_GROUP]
 SPARE_TOPIC = "abd"  # the only one that requests may delete
 EVERY_ACL = dict(
     resourceTypeFilter=ANY,
@@ -99,7 +101,12 @@ group.share.max.session.timeout.ms=3600000
     def acls(self, role="broker", node=None):
         resources = self.user("root", role, node=node).call("DescribeAcls", 3, **EVERY_ACL)["resources"]
         return {
-            Acl(**entry, resourceType=resource["resourceType"], resourceName=resource["resourceName"], resourcePatternType=kind)
+            Acl(
+                **entry,
+                resourceType=resource["resourceType"],
+                resourceName=resource["resourceName"],
+                resourcePatternType=kind,
+            )
             for resource in resources
             for kind in [resource["patternType"]]
             for entry in resource["acls"]

@@ -141,8 +141,9 @@ class Requests:
         topics = [dict(name=name) for name in names]
         if self.version >= 12 and self.flip():
             topics = [dict(name=None, topicId=self.id_of(name)) for name in self.names()]
+        all_topics = None if self.version > 0 else []
         return dict(
-            topics=(None if self.version > 0 else []) if self.sometimes() else topics,
+            topics=all_topics if self.sometimes() else topics,
             allowAutoTopicCreation=creates,
             includeClusterAuthorizedOperations=self.flip(),
             includeTopicAuthorizedOperations=self.flip(),

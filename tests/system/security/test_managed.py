@@ -135,7 +135,12 @@ class ManagedClusters(harness.SystemTest):
         for name, text in FILES.items():
             with self.subTest(name):
                 (idp.folder / name).write_text(re.sub(r"\{\{(\w+)}}", lambda match: values[match[1]], text))
-                address = at["IAM" if "-iam" in name else "MUTUAL" if "certificate" in name else "SASL"]
+                if "-iam" in name:
+                    address = at["IAM"]
+                elif "certificate" in name:
+                    address = at["MUTUAL"]
+                else:
+                    address = at["SASL"]
                 self.log_in(address, idp.folder / name, environment)
 
     def log_in(self, address, file, environment):

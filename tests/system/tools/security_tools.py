@@ -23,7 +23,9 @@ class SecurityTools:
     def granted(self, name, step):
         ann, topic_option = "--allow-principal User:ann", f"--topic {name}"
         roles = f"--producer --consumer {ann} {topic_option} --group {name} --transactional-id {name}"
-        denial = f"--deny-principal User:bob --deny-host 10.0.0.1 --deny-host ::1 --operation describeconfigs {topic_option}"
+        denial = (
+            f"--deny-principal User:bob --deny-host 10.0.0.1 --deny-host ::1 --operation describeconfigs {topic_option}"
+        )
         step("operation=CREATE", "acls", "--add", *roles.split(), "--idempotent")
         step("host=::1", "acls", "--add", *denial.split(), "--resource-pattern-type", "prefixed")
         self.shown("principal=", 10, "acls", "--list")

@@ -235,7 +235,10 @@ class ReplicaToolsTest(ComparedTools):
                     self.assertEqual(wire.create("t", 1), 0)
                     pair.kill(3 - survivor)
                     (topic,) = wire.call("AlterPartitionReassignments", 0, timeoutMs=100, topics=topics)["responses"]
-                errors = {(topic["name"], partition["partitionIndex"]): partition["errorCode"] for partition in topic["partitions"]}
+                errors = {
+                    (topic["name"], partition["partitionIndex"]): partition["errorCode"]
+                    for partition in topic["partitions"]
+                }
                 self.assertEqual(errors, {("t", 0): REQUEST_TIMED_OUT})
 
     def test_offsets_are_listed(self):

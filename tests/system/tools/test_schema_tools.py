@@ -47,7 +47,8 @@ class SchemaTools(RecordCommandTest):
         overrides = [f"--override={setting}" for setting in settings]
         cls.console = cls.enterClassContext(Console.with_cluster(1, "--registry-port", 0, *overrides))
         cls.connection = ["-b", cls.console.bootstrap]
-        cls.url = os.environ["SCHEMA_REGISTRY_URL"] = cls.console.ready["registry"]
+        cls.url = cls.console.ready["registry"]
+        os.environ["SCHEMA_REGISTRY_URL"] = cls.url
         cls.down = {"schema.registry.url": f"http://127.0.0.1:{reserve_ports(1)[0]}", "max.retries": 0}
         topics = [f"{kind}-{form}-python" for kind, form in CASES]
         for topic in topics:
@@ -84,7 +85,8 @@ class SchemaTools(RecordCommandTest):
 
     def test_every_reader_decodes_what_python_wrote(self):
         for kind, form in CASES:
-            with self.subTest(topic := f"{kind}-{form}-python"):
+            topic = f"{kind}-{form}-python"
+            with self.subTest(topic):
                 expected, name = pairs(kind, "tools"), "id" if form == "prefix" else "guid"
                 schema = self.latest(f"{topic}-value")[name]
                 records = self.records(topic)
@@ -151,7 +153,8 @@ class SchemaTools(RecordCommandTest):
         self.assert_fails("named-value", "send", "named", "--schema", file, "-X", "auto.register.schemas=false", order)
         self.send("named", *strategy, "--schema", file, order)
         self.send("named", *strategy, "--schema", "latest", "--message", "shop.Order", order)
-        self.send("named", *strategy, "--schema", number := self.latest("named-shop.Order")["id"], order)
+        number = self.latest("named-shop.Order")["id"]
+        self.send("named", *strategy, "--schema", number, order)
         self.assertEqual([record["valueSchema"]["id"] for record in self.records("named")], [number] * 3)
 
     def test_a_copy_is_exact_or_refused_and_plain_data_needs_consent(self):

@@ -35,7 +35,8 @@ class Type:
 
     def __init__(self, kind, slots=()):
         self.kind, self.slots, self.attributes = kind, list(slots), {}
-        self.name = self.first_name = None
+        self.name = None
+        self.first_name = None
 
     @property
     def label(self):
@@ -156,7 +157,8 @@ class Case(random.Random):
         nested = ["record", "record", "union", "union", "union", "array", "map"] if depth > 0 else []
         type = Type(kind or self.choice([*PRIMITIVES, "enum", "fixed", *nested]))
         if type.kind in ("record", "enum", "fixed"):
-            type.name = type.first_name = self.name(self.choice(NAMESPACES) + ".T")
+            type.name = self.name(self.choice(NAMESPACES) + ".T")
+            type.first_name = type.name
             type.attributes = {"owner": "é", "doc": "a\ntype"} if self.chance(0.1) else {}
             if self.chance(0.1):
                 type.attributes["aliases"] = self.choices([self.name(start) for start in ("A", ".A", "shop.A")], k=3)
@@ -173,7 +175,8 @@ class Case(random.Random):
         elif type.kind == "enum":
             type.attributes["symbols"] = [self.name("S") for _ in range(self.randint(1, 4))]
         elif type.kind == "fixed":
-            size = type.attributes["size"] = self.choice([0, 1, 2, 3, 4, 5, 16, 16])
+            size = self.choice([0, 1, 2, 3, 4, 5, 16, 16])
+            type.attributes["size"] = size
             if size == 16 and self.chance(0.5):
                 type.attributes["logicalType"] = "uuid"
             elif size > 0 and self.chance(0.5):

@@ -169,7 +169,8 @@ class Run(GroupSteps):
             and not self.clients[consumer].assigned_after_joining
         ):
             results = ["offsets:", *self._try(producer, "sendOffsetsToTransaction", consumer, self._clamped(offset))]
-        results += ["end:", *(reply := self.transact(producer, verb))]
+        reply = self.transact(producer, verb)
+        results += ["end:", *reply]
         return results + ["abort:", *self.transact(producer, "abortTransaction")] if threw(reply) else results
 
     def _mark_fenced(self, ids):

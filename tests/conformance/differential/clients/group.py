@@ -155,7 +155,8 @@ class GroupSteps(Calls):
         """Starts a second consumer with a member's instance id. With KIP-848, the broker refuses it."""
         if self._static_member(consumer).is_classic:
             raise Skipped  # a deviation: in Java, the two would fence each other in turn
-        self._clone(consumer, twin := f"{consumer}twin")
+        twin = f"{consumer}twin"
+        self._clone(consumer, twin)
         reply = next(reply for _ in attempts(f"{twin} is refused") if threw(reply := self._try(twin, "poll", 10)))
         results = reply + self._try(twin, "close") + self._events(twin)
         del self.clients[twin]
@@ -194,7 +195,8 @@ class GroupSteps(Calls):
 
     def _resume(self, member, events):
         client, notes = self.clients[member], []
-        client.has_new_pattern = client.awaits_first_poll = False
+        client.has_new_pattern = False
+        client.awaits_first_poll = False
         positions = self._positions(member, notes)
         if notes and self.is_java and not client.is_classic:
             self._try(member, "poll", 0)  # a deviation: it may still throw for a position that has since been set
@@ -217,7 +219,10 @@ class GroupSteps(Calls):
             for member, seen in events.items():
                 seen += [word for word in self._try(member, "poll", 10) if word != "!NoOffsetForPartitionException"]
                 seen += self._events(member)
-            has_assigned = all(events[awaited_member] and events[awaited_member][-1].startswith("assigned") for awaited_member in awaited)
+            has_assigned = all(
+                events[awaited_member] and events[awaited_member][-1].startswith("assigned")
+                for awaited_member in awaited
+            )
             if self._is_stable() and has_assigned:
                 break
         if is_eager(client):

@@ -214,7 +214,11 @@ class ShareRun(Run):
                 results += ["poll:", *self._member("poll", 0)]
         if ending == "close":
             return results + self._close()
-        if ending == "move_leader" and "commitAsync" not in actions and not any("RENEW" in action for action in actions):
+        if (
+            ending == "move_leader"
+            and "commitAsync" not in actions
+            and not any("RENEW" in action for action in actions)
+        ):
             results += self.move_leader(partition)
         for record in sorted(undecided):
             self._call(self.member, "acknowledge", record, "ACCEPT")

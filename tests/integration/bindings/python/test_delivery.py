@@ -104,7 +104,8 @@ def eager_for_311(loop, coroutine, **options):
         future = loop.create_future()
         future.set_result(end.value)
         return future
-    next(rest := resume(first))  # only a started generator passes on a cancellation
+    rest = resume(first)
+    next(rest)  # only a started generator passes on a cancellation
     return asyncio.Task(rest, loop=loop, **options)
 
 

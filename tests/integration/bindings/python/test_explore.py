@@ -193,4 +193,7 @@ def test_a_slow_retry_topic_is_input_even_if_only_a_fault_fills_it():
             consumer.commit(record, asynchronous=False)
         """
     report = explore(program, SERVICE, "--fault=lose-response,reject", "--api=Produce", "--timeout=20s")
-    assert (report["runs"], [finding["output"] for finding in report["findings"]]) == (2, ["invoices: [tea tea]"]), report
+    assert (report["runs"], [finding["output"] for finding in report["findings"]]) == (
+        2,
+        ["invoices: [tea tea]"],
+    ), report

@@ -17,9 +17,8 @@ def test_the_structs_have_the_layout_that_the_compiler_gives_them():
         for field, _ in getattr(struct, "_fields_", ())
         for place in [getattr(struct, field)]
     }
-    recorded = (
-        ROOT / "bindings" / "c" / "abi.txt"
-    ).read_text()  # integration.bindings.c.abi compares it with the compiler
+    # integration.bindings.c.abi compares this file with the compiler.
+    recorded = (ROOT / "bindings" / "c" / "abi.txt").read_text()
     assert lines == set(map(" ".join, re.findall(r"field (\S+): .*, offset (\d+), size (\d+)", recorded)))
 
 

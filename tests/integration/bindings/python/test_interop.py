@@ -24,7 +24,9 @@ def shown(field):
 
 def line(key, value, headers):
     """Formats a record like Kafka's console tools."""
-    return b"\t".join([b",".join(name.encode() + b":" + shown(header) for name, header in headers), shown(key), shown(value)])
+    return b"\t".join(
+        [b",".join(name.encode() + b":" + shown(header) for name, header in headers), shown(key), shown(value)]
+    )
 
 
 def placed(partition, *fields):
@@ -57,7 +59,9 @@ async def write_with_all(servers, topic):
                 theirs.produce(topic, value, key, headers=headers)
                 await third.send(topic, value, key, headers=headers)
     assert theirs.flush(60) == 0
-    options = [f"--reader-property={setting}" for setting in ("parse.key=true", "parse.headers=true", "null.marker=null")]
+    options = [
+        f"--reader-property={setting}" for setting in ("parse.key=true", "parse.headers=true", "null.marker=null")
+    ]
     harness.produce_lines(servers, topic, b"".join(line(*record) + b"\n" for record in RECORDS), *options, java=True)
 
 
@@ -69,7 +73,10 @@ async def read_with_all(servers, topic, count):
                 yield [placed(record.partition, record.key, record.value, record.headers) for record in found]
     with contextlib.closing(confluent_kafka.Consumer(group(servers, topic + "-2"))) as theirs:
         theirs.subscribe([topic])
-        yield [placed(record.partition(), record.key(), record.value(), record.headers()) for record in theirs.consume(count, 60)]
+        yield [
+            placed(record.partition(), record.key(), record.value(), record.headers())
+            for record in theirs.consume(count, 60)
+        ]
     options = [f"--formatter-property=print.{field}=true" for field in ("partition", "headers", "key")]
     yield harness.consume_lines(servers, topic, count, *options, java=True).splitlines()
 

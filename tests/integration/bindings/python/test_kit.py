@@ -83,7 +83,8 @@ def test_every_fault_command_has_a_method_with_all_its_arguments():
     ):
         arguments = [samples.get(kind, kind) for kind in re.findall(r" (\w+)", syntax)]
         options = {name: samples.get(kind, kind) for name, kind in re.findall(r"(\w+)=(\w+)", syntax)}
-        methods.remove(name := verb.replace("-", "_"))
+        name = verb.replace("-", "_")
+        methods.remove(name)
         keywords = {"client_id" if key == "client" else key: value for key, value in options.items()}
         assert getattr(faults, name)(*arguments, **keywords) == (7 if "Prints" in summary else None)
         words = [verb, *map(str, arguments), *(f"{name}={value}" for name, value in options.items())]

@@ -68,7 +68,8 @@ def test_reading_may_race_with_close(kafka, kind):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for _ in range(5):
             with kind(kafka.client_config()) as client:
-                scraping = pool.submit(scrape, client, started := threading.Event())
+                started = threading.Event()
+                scraping = pool.submit(scrape, client, started)
                 assert started.wait(60)
             scraping.result(60)
 

@@ -218,7 +218,8 @@ async def test_a_waiting_attempt_is_put_back_when_its_partition_is_in_doubt(kafk
         else:
             tasks.create_task(other.run(["t"], print))
         assert await calls.get() == (b"0", 1) and metric(consumer, "records-abandoned-total") == 0
-        consumer.stop(), other.stop()
+        consumer.stop()
+        other.stop()
 
 
 @pytest.mark.parametrize("reaction", [asyncio.CancelledError, None, OSError, klamm.Reject])

@@ -229,7 +229,8 @@ def test_avro_agrees_with_fastavro_on_every_type(registry, context, register):
         Decimal("-1.28"),
     ]
     value = {"items": [*items, [{"items": [], "tail": b"ab"}]], "tail": b"cd"}
-    fastavro.schemaless_writer(out := io.BytesIO(), schema, value)
+    out = io.BytesIO()
+    fastavro.schemaless_writer(out, schema, value)
     data, reader = register(schema) + out.getvalue(), AvroDeserializer(registry)
     assert AvroSerializer(registry, schema).serialize(value, context) == data
     assert repr(reader.deserialize(data, context)) == repr(value)
@@ -250,7 +251,8 @@ def untagged(value):
 
 def test_avro_agrees_with_fastavro_on_random_schemas(registry, monkeypatch):
     """Compares the underlying types. The harness lists the cases that fastavro resolves unlike Java."""
-    monkeypatch.syspath_prepend(folder := ROOT / "tests" / "conformance" / "differential" / "avro")
+    folder = ROOT / "tests" / "conformance" / "differential" / "avro"
+    monkeypatch.syspath_prepend(folder)
     harness, resolved = runpy.run_path(folder / "run.py"), 0
     for seed in range(150):
         case, context = harness["Case"](seed, 4), SerializationContext(f"random-{seed}")
@@ -260,7 +262,8 @@ def test_avro_agrees_with_fastavro_on_random_schemas(registry, monkeypatch):
         (written, wanted), writer = map(json.loads, texts), AvroSerializer(registry, texts[0])
         same, converting = AvroDeserializer(registry), AvroDeserializer(registry, wanted)
         for value in case.values:
-            fastavro.schemaless_writer(out := io.BytesIO(), written, {"a": value})
+            out = io.BytesIO()
+            fastavro.schemaless_writer(out, written, {"a": value})
             ours = writer.serialize({"a": untagged(value)}, context)
             data = ours[:5] + out.getvalue()
             theirs = fastavro.schemaless_reader(io.BytesIO(data[5:]), written)

@@ -192,7 +192,8 @@ def test_a_bad_record_is_released_unless_it_is_rejected(jobs, settings):
     with jobs.worker(settings=settings, value_deserializer=lambda data: 1 / (int(data) - 3)) as consumer:
         for _ in range(3 if settings else 4):
             try:
-                seen.append(offsets(records := consumer.poll(60)))
+                records = consumer.poll(60)
+                seen.append(offsets(records))
                 for record in records if settings else ():
                     consumer.acknowledge(record)
             except errors.RecordDeserializationError as error:

@@ -42,7 +42,9 @@ def main():
     for test, reason in result.skipped:
         print(f"SKIPPED: {test}: {reason}", file=sys.stderr)
     nothing_ran = result.skipped and len(result.skipped) >= result.testsRun
-    sys.exit(1 if not result.wasSuccessful() else SKIPPED if nothing_ran else 0)
+    if not result.wasSuccessful():
+        sys.exit(1)
+    sys.exit(SKIPPED if nothing_ran else 0)
 
 
 def run_tool(bootstrap, name, *options, java=False, **how):

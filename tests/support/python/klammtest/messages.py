@@ -76,7 +76,10 @@ class Codec:
         self.structs[None] = self.split(message.fields)
         # A struct of only numbers is packed in one step, because benchmarks time requests with thousands of them.
         self.flat = {
-            name: (">" + "".join(NUMBERS[field.type] for field in fields), {field.name: self.default(field) for field in fields})
+            name: (
+                ">" + "".join(NUMBERS[field.type] for field in fields),
+                {field.name: self.default(field) for field in fields},
+            )
             for name, (fields, _, _) in self.structs.items()
             if not self.flexible and all(field.type in NUMBERS and not field.array for field in fields)
         }
@@ -103,7 +106,9 @@ class Codec:
             layout, defaults = self.flat[struct_name]
             return struct.pack(layout, *map(values.get, defaults, defaults.values()))
         data = b"".join(self.encode_field(field, values.get(field.name, self.default(field))) for field in regular)
-        given = {tag: self.encode_field(field, values[field.name]) for tag, field in tagged.items() if field.name in values}
+        given = {
+            tag: self.encode_field(field, values[field.name]) for tag, field in tagged.items() if field.name in values
+        }
         tags = b"".join(varint(tag) + varint(len(value)) + value for tag, value in sorted(given.items()))
         return data + (varint(len(given)) + tags if self.flexible else b"")
 

@@ -180,7 +180,12 @@ class Wire:
         """Returns (nodes, topics): {id: "host:port"} and {name: [(partition, leader, replicas, isr), ...]}."""
 
         def row(partition):
-            return partition["partitionIndex"], partition["leaderId"], tuple(partition["replicaNodes"]), tuple(partition["isrNodes"])
+            return (
+                partition["partitionIndex"],
+                partition["leaderId"],
+                tuple(partition["replicaNodes"]),
+                tuple(partition["isrNodes"]),
+            )
 
         response = self.call("Metadata", 1, topics=[dict(name=topic)] if topic else None)
         nodes = {broker["nodeId"]: f"{broker['host']}:{broker['port']}" for broker in response["brokers"]}
