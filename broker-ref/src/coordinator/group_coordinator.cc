@@ -219,7 +219,7 @@ void GroupCoordinator::commitOffsets(const RequestInfo& info, const protocol::Of
   }
   const std::size_t maxBytes = host_.writer().maxBatchBytes(shard->partition());
   host_.run(*shard, [&](GroupShard& groups, Moment now) {
-    return groups.commitOffsets(info, request, std::move(respond), now, maxBytes);
+    return groups.offsetManager().commitOffsets(info, request, std::move(respond), now, maxBytes);
   });
 }
 
@@ -265,7 +265,7 @@ void GroupCoordinator::fetchOffsets(
   using Part = protocol::OffsetFetchResponse::OffsetFetchResponseGroup;
   queryEach<Part>(std::move(groups), std::move(respond),
                   [requireStable](GroupShard& shard, const auto& group, Respond<Part> part) {
-                    return shard.fetchOffsets(group, std::move(part), requireStable);
+                    return shard.offsetManager().fetchOffsets(group, std::move(part), requireStable);
                   });
 }
 
@@ -277,7 +277,9 @@ void GroupCoordinator::deleteOffsets(const protocol::OffsetDeleteRequest& reques
     respondWithError(respond, {}, error);
     return;
   }
-  host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.deleteOffsets(request, std::move(respond)); });
+  host_.run(*shard, [&](GroupShard& groups, Moment) {
+    return groups.offsetManager().deleteOffsets(request, std::move(respond));
+  });
 }
 
 void GroupCoordinator::describe(const RequestInfo& info, std::vector<std::string> groups,

@@ -95,8 +95,9 @@ class ConsumerFixture : public GroupFixture {
                     .topicId = TestTopics::idOf(1),
                     .partitions = {{.partitionIndex = partition, .committedMetadata = std::move(metadata)}}}}};
     Call<OffsetCommitResponse> call;
-    runtime_->run(
-        [&](GroupShard& shard, Moment now) { return shard.commitOffsets(info, request, call.callback(), now); });
+    runtime_->run([&](GroupShard& shard, Moment now) {
+      return shard.offsetManager().commitOffsets(info, request, call.callback(), now);
+    });
     return outcome(call);
   }
   /// Answers the oldest PatternQuery as a search of the current metadata would.

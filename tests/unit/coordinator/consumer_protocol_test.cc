@@ -25,7 +25,8 @@ class ConsumerGroups : public ConsumerFixture {
   ErrorCode fetchAs(std::optional<std::string> member, std::int32_t epoch) {
     Call<FetchedGroup> call;
     runtime_->run([&](GroupShard& shard, Moment) {
-      return shard.fetchOffsets({.groupId = "g", .memberId = member, .memberEpoch = epoch}, call.callback());
+      return shard.offsetManager().fetchOffsets({.groupId = "g", .memberId = member, .memberEpoch = epoch},
+                                                call.callback());
     });
     return call->errorCode;
   }

@@ -171,7 +171,7 @@ class GroupFixture : public ::testing::Test {
   Call<OffsetCommitResponse> commit(const OffsetCommitRequest& request, std::int16_t version) {
     Call<OffsetCommitResponse> call;
     runtime_->run([&](GroupShard& shard, Moment now) {
-      return shard.commitOffsets({.version = version}, request, call.callback(), now);
+      return shard.offsetManager().commitOffsets({.version = version}, request, call.callback(), now);
     });
     return call;
   }
@@ -187,7 +187,8 @@ class GroupFixture : public ::testing::Test {
     request.topics->back().name = "t";
     request.topics->back().partitionIndexes = {0};
     Call<FetchedGroup> call;
-    runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, call.callback()); });
+    runtime_->run(
+        [&](GroupShard& shard, Moment) { return shard.offsetManager().fetchOffsets(request, call.callback()); });
     return call->topics.front().partitions.front().committedOffset;
   }
   DescribedGroup describe(const std::string& group = "g", std::int16_t version = 6) {

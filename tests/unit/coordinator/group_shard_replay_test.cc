@@ -191,7 +191,7 @@ class Replay : public GroupFixture {
   }
   void commitOffsets(const OffsetCommitRequest& request) {
     (void)send<OffsetCommitResponse>([&](GroupShard& shard, auto response, Moment now) {
-      return shard.commitOffsets({.version = 9}, request, std::move(response), now);
+      return shard.offsetManager().commitOffsets({.version = 9}, request, std::move(response), now);
     });
   }
   void commitAsMember(const Client& client) {
@@ -217,8 +217,9 @@ class Replay : public GroupFixture {
       for (std::int32_t i = 0; i < 3; ++i)
         request.topics.back().partitions[static_cast<std::size_t>(i)].partitionIndex = i;
     }
-    (void)send<protocol::OffsetDeleteResponse>(
-        [&](GroupShard& shard, auto response, Moment) { return shard.deleteOffsets(request, std::move(response)); });
+    (void)send<protocol::OffsetDeleteResponse>([&](GroupShard& shard, auto response, Moment) {
+      return shard.offsetManager().deleteOffsets(request, std::move(response));
+    });
   }
   void deleteGroup(const std::string& group) {
     (void)send<protocol::DeleteGroupsResponse::DeletableGroupResult>(

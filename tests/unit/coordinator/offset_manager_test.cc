@@ -23,7 +23,8 @@ class Offsets : public GroupFixture {
     request.topics.back().name = topic;
     request.topics.back().partitions.emplace_back();
     Call<OffsetDeleteResponse> call;
-    runtime_->run([&](GroupShard& shard, Moment) { return shard.deleteOffsets(request, call.callback()); });
+    runtime_->run(
+        [&](GroupShard& shard, Moment) { return shard.offsetManager().deleteOffsets(request, call.callback()); });
     return *call;
   }
   std::vector<std::string> list(std::vector<std::string> states = {}, std::vector<std::string> types = {}) {
@@ -122,7 +123,7 @@ TEST_F(Offsets, OversizedCommitIsRejectedBeforeRecordsAreBuilt) {
   request.topics.back().partitions.resize(100);
   Call<OffsetCommitResponse> call;
   runtime_->run([&](GroupShard& shard, Moment now) {
-    GroupResult result = shard.commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
+    GroupResult result = shard.offsetManager().commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
     EXPECT_TRUE(result.records.empty());
     return result;
   });
@@ -141,7 +142,8 @@ TEST_F(Offsets, FetchWithoutATopicListReturnsAllTopics) {
   request.groupId = "g";
   request.topics.reset();
   Call<FetchedGroup> call;
-  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, call.callback()); });
+  runtime_->run(
+      [&](GroupShard& shard, Moment) { return shard.offsetManager().fetchOffsets(request, call.callback()); });
   ASSERT_EQ(call->topics.size(), 1U);
   EXPECT_EQ(call->topics.front().name, "t");
   EXPECT_EQ(call->topics.front().partitions.front().committedOffset, 3);

@@ -37,7 +37,8 @@ TEST_F(Runtime, ReadsSeeUncommittedWritesButRespondOnlyAfterTheCommit) {
   request.groupId = "g";
   request.topics.reset();
   Call<FetchedGroup> read;
-  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, read.callback()); });
+  runtime_->run(
+      [&](GroupShard& shard, Moment) { return shard.offsetManager().fetchOffsets(request, read.callback()); });
   EXPECT_FALSE(read.hasResponse());
   writer_.commitAll();
   ASSERT_TRUE(read.hasResponse());
@@ -145,7 +146,8 @@ TEST_F(Runtime, ResponsesWaitUntilLoadedRecordsAreCommitted) {
   request.groupId = "g";
   request.topics.reset();
   Call<FetchedGroup> read;
-  runtime_->run([&](GroupShard& shard, Moment) { return shard.fetchOffsets(request, read.callback()); });
+  runtime_->run(
+      [&](GroupShard& shard, Moment) { return shard.offsetManager().fetchOffsets(request, read.callback()); });
   EXPECT_FALSE(read.hasResponse());
   writer_.commitAll();
   EXPECT_TRUE(read.hasResponse());
@@ -239,7 +241,7 @@ TEST_F(Runtime, AResponseCallbackMayReenterTheRuntime) {
   request.topics.back().name = "t";
   request.topics.back().partitions.emplace_back();
   runtime_->run([&](GroupShard& shard, Moment now) {
-    return shard.commitOffsets(
+    return shard.offsetManager().commitOffsets(
         {.version = 9}, request, [&](const OffsetCommitResponse&) { inner = outcome(commit("", -1, 77)); }, now);
   });
   EXPECT_EQ(inner, ErrorCode::None);

@@ -1,8 +1,12 @@
-// Membership requests, timers and replay.
-
 #include "coordinator/group/group_shard.h"
 
 namespace klamm::broker::coordinator {
+namespace {
+
+/// The first DescribeGroups version that reports a missing group as an error instead of "Dead" (KIP-1043).
+constexpr std::int16_t kDescribeReportsMissingGroup = 6;
+
+}  // namespace
 
 GroupShard::GroupShard(const GroupConfig& config, Random& random, Log log)
     : config_(config), random_(random), log_(std::move(log)), classic_(config_, timers_, random_, log_) {}
@@ -14,9 +18,7 @@ Type& GroupShard::groupFor(const std::string& groupId) {
   return std::get<Type>(groups_.try_emplace(groupId, std::in_place_type<Type>, groupId).first->second);
 }
 
-void GroupShard::ensureGroup(const std::string& groupId) {
-  groups_.try_emplace(groupId, std::in_place_type<ClassicGroup>, groupId);
-}
+// --- membership ------------------------------------------------------------------------------------------------------
 
 GroupResult GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now) {
   GroupResult result;
@@ -47,7 +49,7 @@ GroupResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest
       consumers_.join(*consumerGroup, info, request, std::move(respond), now, result);
     return result;
   }
-  ClassicGroup* group = find(groupId);
+  ClassicGroup* group = findClassicGroup(groupId);
   if (group == nullptr) {
     protocol::JoinGroupResponse rejected;
     rejected.memberId = request.memberId;
@@ -91,14 +93,8 @@ void GroupShard::joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinG
   };
 }
 
-GroupRecord GroupShard::newGroupRecord(const std::string& groupId, Moment now) {
-  GroupRecord record{.group = groupId, .value = ClassicGroup(groupId).toRecord()};
-  record.value->currentStateTimestamp = now.wallMillis;
-  return record;
-}
-
 void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, GroupResult& result) {
-  ClassicGroup* group = find(groupId);
+  ClassicGroup* group = findClassicGroup(groupId);
   if (group == nullptr) return;
   classic_.abandon(*group, error, result);
   groups_.erase(groupId);
@@ -107,7 +103,7 @@ void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, GroupRes
 GroupResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
                              Moment now) {
   GroupResult result;
-  if (ClassicGroup* group = find(request.groupId)) {
+  if (ClassicGroup* group = findClassicGroup(request.groupId)) {
     classic_.sync(*group, request, std::move(respond), now, result);
   } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(request.groupId)) {
     result.reply(std::move(respond), consumers_.sync(*consumerGroup, request, now));
@@ -124,7 +120,7 @@ GroupResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
     consumers_.heartbeat(*consumerGroup, request, std::move(respond), now, result);
     return result;
   }
-  ClassicGroup* group = find(request.groupId);
+  ClassicGroup* group = findClassicGroup(request.groupId);
   protocol::HeartbeatResponse response;
   response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : classic_.heartbeat(*group, request, now);
   result.reply(std::move(respond), std::move(response));
@@ -135,7 +131,7 @@ GroupResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respon
                               Moment now) {
   GroupResult result;
   protocol::LeaveGroupResponse response;
-  if (ClassicGroup* group = find(request.groupId)) {
+  if (ClassicGroup* group = findClassicGroup(request.groupId)) {
     response = classic_.leave(*group, request, now, result);
     classic_.checkInvariants(*group);
   } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(request.groupId)) {
@@ -153,15 +149,130 @@ GroupResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respon
   return result;
 }
 
+// --- administration --------------------------------------------------------------------------------------------------
+
+ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
+  if (const ConsumerGroup* group = findConsumerGroup(groupId))
+    return group->members().empty() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
+  const ClassicGroup* group = findClassicGroup(groupId);
+  if (group == nullptr) return ErrorCode::GroupIdNotFound;
+  return group->isIn(GroupState::Empty) ? ErrorCode::None : ErrorCode::NonEmptyGroup;
+}
+
+GroupResult GroupShard::deleteGroup(const std::string& groupId,
+                                    Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
+  GroupResult result;
+  protocol::DeleteGroupsResponse::DeletableGroupResult response;
+  response.groupId = groupId;
+  response.errorCode = validateGroupDelete(groupId);
+  if (response.errorCode == ErrorCode::None) {
+    result.atomic = false;
+    offsets_.collectTombstones(groupId, result.records);
+    if (const ConsumerGroup* group = findConsumerGroup(groupId))
+      group->collectTombstones(result.records);
+    else
+      result.records.emplace_back(GroupRecord{.group = groupId});
+  }
+  result.reply(std::move(respond), std::move(response));
+  return result;
+}
+
+GroupResult GroupShard::describe(const RequestInfo& info, const std::string& groupId,
+                                 Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond) {
+  GroupResult result;
+  protocol::DescribeGroupsResponse::DescribedGroup described;
+  described.groupId = groupId;
+  const ClassicGroup* group = findClassicGroup(groupId);
+  described.groupState = groupStateName(group == nullptr ? GroupState::Dead : group->state());
+  if (group == nullptr) {
+    if (info.version >= kDescribeReportsMissingGroup) {
+      described.errorCode = ErrorCode::GroupIdNotFound;
+      described.errorMessage =
+          "Group " + groupId + (groups_.contains(groupId) ? " is not a classic group." : " not found.");
+    }
+    result.reply(std::move(respond), std::move(described));
+    return result;
+  }
+  const bool isStable = group->isIn(GroupState::Stable);
+  described.protocolType = group->protocolType().value_or("");
+  if (isStable) described.protocolData = group->protocolName().value_or("");
+  for (const auto& [id, member] : group->members()) {
+    protocol::DescribeGroupsResponse::DescribedGroupMember reported;
+    reported.memberId = id;
+    reported.groupInstanceId = member.groupInstanceId;
+    reported.clientId = member.clientId;
+    reported.clientHost = member.clientHost;
+    if (isStable) reported.memberMetadata = member.metadata(described.protocolData);
+    reported.memberAssignment = member.assignment;
+    described.members.push_back(std::move(reported));
+  }
+  result.reply(std::move(respond), std::move(described));
+  return result;
+}
+
+GroupResult GroupShard::describeConsumerGroup(
+    const std::string& groupId, Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond) {
+  GroupResult result;
+  protocol::ConsumerGroupDescribeResponse::DescribedGroup described{.groupId = groupId};
+  if (const ConsumerGroup* group = findConsumerGroup(groupId)) {
+    described = consumers_.describe(*group);
+  } else {
+    described.errorCode = ErrorCode::GroupIdNotFound;
+    described.errorMessage =
+        "Group " + groupId + (groups_.contains(groupId) ? " is not a consumer group." : " not found.");
+  }
+  result.reply(std::move(respond), std::move(described));
+  return result;
+}
+
+GroupResult GroupShard::list(const GroupFilter& filter, std::string& from,
+                             Respond<protocol::ListGroupsResponse> respond) {
+  GroupResult result;
+  protocol::ListGroupsResponse response;
+  const bool done = visitGroups(groups_, from, [&](const std::string& id, const Group& group) {
+    const auto add = [&](std::string protocolType, std::string_view state, std::string type) {
+      response.groups.push_back({.groupId = id,
+                                 .protocolType = std::move(protocolType),
+                                 .groupState = std::string(state),
+                                 .groupType = std::move(type)});
+    };
+    if (const auto* classic = std::get_if<ClassicGroup>(&group)) {
+      if (filter.passes(*classic))
+        add(classic->protocolType().value_or(""), groupStateName(classic->state()), "classic");
+      return std::size_t{0};
+    }
+    if (const auto* share = std::get_if<ShareGroup>(&group)) {
+      const auto state = share->members().empty() ? ConsumerGroupState::Empty : ConsumerGroupState::Stable;
+      if (filter.passes(state, true)) add("share", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "share");
+      return std::size_t{0};
+    }
+    const ConsumerGroup& consumerGroup = std::get<ConsumerGroup>(group);
+    const ConsumerGroupState state = consumerGroup.state();
+    if (filter.passes(state, false))
+      add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
+    return consumerGroup.members().size();
+  });
+  if (done) from.clear();
+  result.reply(std::move(respond), std::move(response));
+  return result;
+}
+
+// --- metadata and timers ---------------------------------------------------------------------------------------------
+
+void GroupShard::onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now) {
+  consumers_.onTopics(topics, deleted == nullptr ? 0 : deleted->size());
+  offsets_.onTopics(std::move(topics), deleted, now);
+}
+
 std::optional<GroupResult> GroupShard::onTimer(Moment now) {
   const auto timer = timers_.popDue(now.at);
   if (!timer) return std::nullopt;
   GroupResult result;
   if (timer->kind == TimerKey::Kind::OffsetExpiry) {
-    expireOffsets(now, result);
+    offsets_.expireOffsets(now, result);
   } else if (timer->kind == TimerKey::Kind::DeletedTopicOffsets) {
-    removeDeletedTopics(now, result);
-  } else if (ClassicGroup* group = find(timer->groupId)) {
+    offsets_.removeDeletedTopics(now, result);
+  } else if (ClassicGroup* group = findClassicGroup(timer->groupId)) {
     classic_.onTimer(*group, *timer, now, result);
     classic_.checkInvariants(*group);
   } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(timer->groupId)) {
@@ -172,39 +283,26 @@ std::optional<GroupResult> GroupShard::onTimer(Moment now) {
   return result;
 }
 
-void GroupShard::replayMarker(std::int64_t producerId, bool isCommit) {
-  for (const OffsetRecord& offset : pending_.end(producerId, isCommit)) {
-    ensureGroup(offset.group.text());
-    offsets_.apply(offset);
-  }
-}
+// --- log -------------------------------------------------------------------------------------------------------------
 
 void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
-    // If the offset's group is unknown, create it as an offsets-only group.
-    if (offset->value) ensureGroup(offset->group.text());
-    if (offset->value && producerId >= 0) {
-      pending_.add(*offset, producerId);
-      return;
-    }
-    pending_.supersede(*offset);
-    offsets_.apply(*offset);
-    return;
+    offsets_.replay(*offset, producerId);
+  } else if (const auto* consumer = std::get_if<ConsumerRecord>(&record)) {
+    replayPart<ConsumerGroup, GroupEpoch, MemberMetadata>(*consumer);
+  } else if (const auto* share = std::get_if<ShareRecord>(&record)) {
+    replayPart<ShareGroup, ShareEpoch, ShareSubscription>(*share);
+  } else {
+    replayClassic(std::get<GroupRecord>(record));
   }
-  if (const auto* part = std::get_if<ConsumerRecord>(&record)) {
-    replayPart<ConsumerGroup, GroupEpoch, MemberMetadata>(*part);
-    return;
-  }
-  if (const auto* part = std::get_if<ShareRecord>(&record)) {
-    replayPart<ShareGroup, ShareEpoch, ShareSubscription>(*part);
-    return;
-  }
-  const auto& stored = std::get<GroupRecord>(record);
-  if (stored.value) {
-    groupFor<ClassicGroup>(stored.group).apply(*stored.value);
-  } else if (ClassicGroup* group = find(stored.group)) {
+}
+
+void GroupShard::replayClassic(const GroupRecord& record) {
+  if (record.value) {
+    groupFor<ClassicGroup>(record.group).apply(*record.value);
+  } else if (ClassicGroup* group = findClassicGroup(record.group)) {
     consumers_.abandonClassicGroup(*group);
-    eraseGroup(stored.group);
+    eraseGroup(record.group);
   }
 }
 
@@ -227,11 +325,11 @@ void GroupShard::eraseGroup(const std::string& groupId) {
   groups_.erase(groupId);
   // A log written by another broker may delete a group before its offsets. Keep the group while it has offsets, or they
   // would never expire.
-  if (offsets_.ofGroup(groupId) != nullptr) ensureGroup(groupId);
+  if (offsets_.committed().ofGroup(groupId) != nullptr) ensureGroup(groups_, groupId);
 }
 
 bool GroupShard::onLoaded(Moment now, GroupResult& result) {
-  const bool done = visitGroups(loadCursor_, [&](const std::string&, Group& group) {
+  const bool done = visitGroups(groups_, loadCursor_, [&](const std::string&, Group& group) {
     if (auto* classic = std::get_if<ClassicGroup>(&group)) classic_.onLoaded(*classic, now, result);
     if (auto* consumerGroup = std::get_if<ConsumerGroup>(&group)) consumers_.onLoaded(*consumerGroup, now);
     if (auto* share = std::get_if<ShareGroup>(&group))
@@ -239,9 +337,7 @@ bool GroupShard::onLoaded(Moment now, GroupResult& result) {
     return std::visit([](const auto& any) { return any.members().size(); }, group);
   });
   if (!done) return false;
-  timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry}, now.at + config_.offsetsRetentionCheckInterval);
-  // Topics may have been deleted while the partition had no leader, or just before a shutdown.
-  timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at);
+  offsets_.onLoaded(now);
   return true;
 }
 
@@ -250,12 +346,9 @@ GroupResult GroupShard::unload(ErrorCode error) {
   for (auto& [id, group] : groups_)
     if (auto* classic = std::get_if<ClassicGroup>(&group)) classic_.abandon(*classic, error, result);
   groups_.clear();
-  offsets_.clear();
-  pending_ = {};
+  offsets_.unload();
   timers_.clear();
   loadCursor_.clear();
-  expiryCursor_.clear();
-  removalCursor_.clear();
   return result;
 }
 

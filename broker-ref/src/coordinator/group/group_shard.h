@@ -1,9 +1,6 @@
 #pragma once
 // The groups of one partition of __consumer_offsets.
 
-#include <functional>
-#include <limits>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,9 +9,7 @@
 #include "base/logging.h"
 #include "coordinator/group/consumer/consumer_protocol.h"
 #include "coordinator/group/group_filter.h"
-#include "coordinator/group/offsets/offset_store.h"
-#include "coordinator/group/offsets/pending_offsets.h"
-#include "coordinator/group/offsets/topic_tracker.h"
+#include "coordinator/group/offsets/offset_manager.h"
 #include "coordinator/group/share/share_protocol.h"
 
 namespace klamm::broker::coordinator {
@@ -22,7 +17,7 @@ namespace klamm::broker::coordinator {
 /// The logic for the groups that hash to one partition. Each handler returns the records to append and the replies to
 /// send. Only replay() changes committed offsets and completed rebalances, both after an append and during loading.
 ///
-/// Parked replies (JoinGroup, SyncGroup) are returned in a later event's Step.
+/// Parked replies (JoinGroup, SyncGroup) are returned in a later event's result.
 ///
 /// Threading: all calls from the loop that owns the partition. Pure: no clock, no I/O.
 class GroupShard {
@@ -49,17 +44,6 @@ class GroupShard {
                                   Respond<protocol::LeaveGroupResponse> respond, Moment now);
   /// The request must have passed validateHeartbeat().
   [[nodiscard]] GroupResult consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now);
-  /// Every topic must exist and have its name and id set. The offsets must fit in one batch of `maxBytes`.
-  [[nodiscard]] GroupResult commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                                          Respond<protocol::OffsetCommitResponse> respond, Moment now,
-                                          std::size_t maxBytes = std::numeric_limits<std::size_t>::max());
-  /// Topics are identified by name. A null list selects all of the group's offsets. With `requireStable`, a
-  /// partition whose offset is part of an open transaction gets UNSTABLE_OFFSET_COMMIT.
-  [[nodiscard]] GroupResult fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
-                                         Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
-                                         bool requireStable = false);
-  [[nodiscard]] GroupResult deleteOffsets(const protocol::OffsetDeleteRequest& request,
-                                          Respond<protocol::OffsetDeleteResponse> respond);
   [[nodiscard]] GroupResult describe(const RequestInfo& info, const std::string& groupId,
                                      Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond);
   [[nodiscard]] GroupResult describeConsumerGroup(
@@ -70,6 +54,8 @@ class GroupShard {
   [[nodiscard]] GroupResult deleteGroup(const std::string& groupId,
                                         Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond);
 
+  /// Handles the requests for committed offsets.
+  [[nodiscard]] OffsetManager& offsetManager() noexcept { return offsets_; }
   /// Handles the requests of share groups, including their deletion.
   [[nodiscard]] ShareProtocol& shares() noexcept { return shares_; }
 
@@ -78,13 +64,13 @@ class GroupShard {
   /// Applies new metadata. Offsets of deleted topics are ignored immediately and removed soon. `deleted` lists the
   /// topics deleted or recreated since the last call. May be called in any state, even before loading.
   void onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now);
-  /// Takes the result of a PatternQuery among an earlier Step's effects.
+  /// Takes the result of a PatternQuery that an earlier event returned.
   [[nodiscard]] GroupResult onResolved(const PatternQuery& query, const ResolvedPattern& resolved);
-  /// Takes an AssignmentQuery among an earlier Step's effects, after it has run.
+  /// Takes an AssignmentQuery that an earlier event returned, after it has run.
   [[nodiscard]] GroupResult onAssigned(const AssignmentQuery& query, Moment now);
-  /// Starts the scan for expired offsets ahead of its timer. It continues in onTimer() while isExpiring().
-  [[nodiscard]] GroupResult restartExpiry(Moment now);
-  [[nodiscard]] bool isExpiring() const noexcept { return !expiryCursor_.empty(); }
+  /// See OffsetManager.
+  [[nodiscard]] GroupResult restartExpiry(Moment now) { return offsets_.restartExpiry(now); }
+  [[nodiscard]] bool isExpiring() const noexcept { return offsets_.isExpiring(); }
   /// Handles one expired timer. Call it repeatedly until it returns nullopt.
   [[nodiscard]] std::optional<GroupResult> onTimer(Moment now);
   /// Returns when to call onTimer() next.
@@ -95,55 +81,38 @@ class GroupShard {
   /// Applies a record that was just appended or loaded. Offsets with a `producerId` stay pending until that producer's
   /// transaction marker arrives.
   void replay(const CoordinatorRecord& record, std::int64_t producerId = -1);
-  void replayMarker(std::int64_t producerId, bool isCommit);
-  /// Restarts some of the members' sessions after loading. Call it with the same Step until it returns true.
+  void replayMarker(std::int64_t producerId, bool isCommit) { offsets_.replayMarker(producerId, isCommit); }
+  /// Restarts some of the members' sessions after loading. Call it with the same result until it returns true.
   [[nodiscard]] bool onLoaded(Moment now, GroupResult& result);
   /// Fails parked requests with `error` and discards all state, because another broker now coordinates the groups.
   [[nodiscard]] GroupResult unload(ErrorCode error);
 
   [[nodiscard]] const GroupMap& groups() const noexcept { return groups_; }
   [[nodiscard]] std::size_t size() const noexcept { return groups_.size(); }
-  [[nodiscard]] const OffsetStore& offsets() const noexcept { return offsets_; }
+  [[nodiscard]] const OffsetStore& offsets() const noexcept { return offsets_.committed(); }
 
  private:
   /// These return null if the group does not exist or has another type.
-  [[nodiscard]] ClassicGroup* find(const std::string& groupId) { return findGroup<ClassicGroup>(groups_, groupId); }
+  [[nodiscard]] ClassicGroup* findClassicGroup(const std::string& groupId) {
+    return findGroup<ClassicGroup>(groups_, groupId);
+  }
   [[nodiscard]] ConsumerGroup* findConsumerGroup(const std::string& groupId) {
     return findGroup<ConsumerGroup>(groups_, groupId);
   }
   /// Returns the group for a record's value. Creates it, or replaces one of another type.
   template <class Type>
   [[nodiscard]] Type& groupFor(const std::string& groupId);
-  /// Creates a group for offsets that have none.
-  void ensureGroup(const std::string& groupId);
   void eraseGroup(const std::string& groupId);
+  void replayClassic(const GroupRecord& record);
   /// The tombstones of `Epoch` and `Member` remove the group and a member.
   template <class Type, class Epoch, class Member, class Record>
   void replayPart(const Record& record);
   /// Deletes an empty consumer group, and lets the member start a classic one.
   void joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
                               Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result);
-  /// Returns the first record of a new group.
-  [[nodiscard]] static GroupRecord newGroupRecord(const std::string& groupId, Moment now);
   /// Undoes the creation of a group whose first record was rejected.
   void dropGroup(const std::string& groupId, ErrorCode error, GroupResult& result);
-  [[nodiscard]] ErrorCode validateOffsetDelete(const std::string& groupId);
   [[nodiscard]] ErrorCode validateGroupDelete(const std::string& groupId);
-  [[nodiscard]] ErrorCode validateCommit(const RequestInfo& info, const protocol::OffsetCommitRequest& request);
-  /// Continues a scan of all groups at `from`. `visit` returns the amount of work it did. At the end of the scan,
-  /// resets `from` and returns true.
-  bool visitGroups(std::string& from, const std::function<std::size_t(const std::string&, Group&)>& visit);
-  void expireOffsets(Moment now, GroupResult& result);
-  std::size_t expireOffsetsOf(const ClassicGroup& group, Moment now, GroupResult& result);
-  std::size_t expireOffsetsOf(const ConsumerGroup& group, Moment now, GroupResult& result);
-  static std::size_t expireOffsetsOf(const ShareGroup&, Moment, GroupResult&) { return 0; }
-  /// Returns the number of offsets that the group has, and the number that expire. Retention starts `since`, or at the
-  /// commit.
-  template <class Type>
-  std::pair<std::size_t, std::size_t> expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
-                                                         Moment now, GroupResult& result);
-  void removeDeletedTopics(Moment now, GroupResult& result);
-  std::size_t removeDeletedTopicsOf(const std::string& groupId, GroupResult& result);
 
   const GroupConfig& config_;
   Random& random_;
@@ -153,13 +122,8 @@ class GroupShard {
   GroupMap groups_;
   ConsumerProtocol consumers_{config_, groups_, classic_, timers_, random_, log_};
   ShareProtocol shares_{config_, groups_, timers_, log_, consumers_.latestImage()};
-  OffsetStore offsets_;
-  PendingOffsets pending_;
-  TopicTracker topics_;
-  // Cursors for the scans of all groups.
-  std::string loadCursor_;
-  std::string expiryCursor_;
-  std::string removalCursor_;
+  OffsetManager offsets_{config_, groups_, classic_, timers_, log_};
+  std::string loadCursor_;  ///< the next group whose sessions onLoaded() restarts
 };
 
 }  // namespace klamm::broker::coordinator

@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/group/common/consumer_records.h"
+#include "coordinator/common/coordinator_result.h"
+#include "coordinator/common/partition_id.h"
+#include "coordinator/common/shared_id.h"
 #include "protocol/records/share_snapshot_value.h"
 
 namespace klamm::broker::coordinator {

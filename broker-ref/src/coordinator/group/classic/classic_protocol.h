@@ -20,7 +20,7 @@ namespace klamm::broker::coordinator {
 inline constexpr std::int16_t kKnownIdRequired = 4;
 
 /// Applies the classic group protocol to a ClassicGroup and holds no group state itself. Durable changes go into the
-/// Step's records and take effect on replay. Other changes apply immediately.
+/// result's records and take effect on replay. Other changes apply immediately.
 ///
 ///     member: JoinGroup ---- waits until all have joined ----> generation, leader; only the leader learns all members
 ///             SyncGroup ---- waits for the leader's SyncGroup, which is stored ----> assignment
@@ -70,7 +70,7 @@ class ClassicProtocol {
     void reject(ErrorCode error, std::string memberId);
   };
 
-  // join.cc: joining
+  // JoinGroup.
   [[nodiscard]] bool hasRoomFor(const ClassicGroup& group, const JoinCall& call) const;
   void joinAsNew(ClassicGroup& group, JoinCall& call);
   void joinAsKnown(ClassicGroup& group, JoinCall& call);
@@ -81,7 +81,7 @@ class ClassicProtocol {
                          const std::optional<std::string>& oldLeader, JoinCall& call, const std::string& newMemberId);
   void respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
 
-  // classic_protocol.cc: the phases of a rebalance
+  // The phases of a rebalance.
   void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, GroupResult& result);
   void completeJoinIfAllJoined(ClassicGroup& group, Moment now, GroupResult& result);
   void completeJoin(ClassicGroup& group, Moment now, GroupResult& result);
@@ -107,11 +107,5 @@ class ClassicProtocol {
   Random& random_;
   const Log& log_;
 };
-
-/// Builds the response that ends a member's join phase. Only the leader gets the member list.
-[[nodiscard]] protocol::JoinGroupResponse joinedResponse(const ClassicGroup& group, const std::string& memberId,
-                                                         bool withMembers);
-/// Makes client-supplied text safe to log: no control characters and at most `maxBytes`.
-[[nodiscard]] std::string printable(std::string_view text, std::size_t maxBytes);
 
 }  // namespace klamm::broker::coordinator

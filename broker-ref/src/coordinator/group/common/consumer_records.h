@@ -15,8 +15,9 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "coordinator/common/coordinator_result.h"
+#include "coordinator/common/partition_id.h"
 #include "coordinator/common/shared_id.h"
-#include "coordinator/group/state/classic_member.h"
+#include "coordinator/group/common/member_protocol.h"
 #include "protocol/records/share_group_current_member_assignment_value.h"
 #include "protocol/records/share_group_member_metadata_value.h"
 #include "protocol/records/share_group_metadata_value.h"
@@ -27,43 +28,10 @@ namespace klamm::broker::coordinator {
 
 // Threading: all types in this file are value types.
 
-struct PartitionId {
-  Uuid topic = {};
-  std::int32_t index = 0;
-  friend auto operator<=>(const PartitionId&, const PartitionId&) = default;
-};
-
-/// Sorted and without duplicates.
-using Assignment = std::vector<PartitionId>;
 /// Maps each partition to the member epoch in which the member got it.
 using OwnedPartitions = std::map<PartitionId, std::int32_t>;
 
 [[nodiscard]] Assignment partitionsOf(const OwnedPartitions& owned);
-
-template <class T>
-void sortDistinct(std::vector<T>& list) {
-  std::sort(list.begin(), list.end());
-  list.erase(std::unique(list.begin(), list.end()), list.end());
-}
-
-/// Converts from the layout of messages, a list of {topicId, partitions}.
-template <class Topic>
-[[nodiscard]] Assignment flattened(const std::vector<Topic>& topics) {
-  Assignment flat;
-  for (const Topic& topic : topics)
-    for (const std::int32_t index : topic.partitions) flat.push_back({topic.topicId, index});
-  sortDistinct(flat);
-  return flat;
-}
-
-/// Converts to the layout of messages.
-template <class Topic>
-void groupByTopic(const Assignment& assignment, std::vector<Topic>& topics) {
-  for (const PartitionId& partition : assignment) {
-    if (topics.empty() || topics.back().topicId != partition.topic) topics.emplace_back().topicId = partition.topic;
-    topics.back().partitions.push_back(partition.index);
-  }
-}
 
 /// A sorted set of names. Copies share their storage, because most members of a group subscribe to the same topics.
 class TopicNames {

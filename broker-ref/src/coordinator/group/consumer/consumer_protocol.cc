@@ -1,10 +1,9 @@
-// Heartbeats, patterns, timeouts and offset checks of consumer groups.
-
 #include "coordinator/group/consumer/consumer_protocol.h"
 
 #include <fmt/ranges.h>
 
 #include "base/text.h"
+#include "coordinator/group/consumer/migration.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -19,8 +18,8 @@ constexpr Millis kRemovalRetryDelay{1'000};
 constexpr Millis kResolveTimeout{10'000};
 /// Kafka's interval for resolving a pattern although no topic was created.
 constexpr std::int64_t kPatternRefreshMillis = 600'000;
-constexpr std::int16_t kCommitHasMemberEpoch = 9;
-constexpr std::int16_t kTxnCommitReportsStaleEpoch = 6;
+/// Limits the subscriptions that one request decodes. By default, a batch cannot hold even a quarter of this.
+constexpr std::size_t kMaxSubscriptionBytes = std::size_t{4} * 1024 * 1024;
 
 bool isBlank(const std::optional<std::string>& text) { return text && trimmed(*text).empty(); }
 
@@ -100,19 +99,13 @@ void describePartitions(const Assignment& partitions, const image::ClusterImage&
   for (auto& topic : described.topicPartitions) topic.topicName = image.topic(topic.topicId)->name;
 }
 
-/// Returns true if the member has owned each of the partitions since the request's epoch (KIP-1251).
-bool hasOwnedSince(const CurrentAssignment& current, const protocol::OffsetCommitRequest& request) {
-  const auto holds = [&](const OwnedPartitions& owned, const PartitionId& partition) {
-    const auto it = owned.find(partition);
-    return it != owned.end() && it->second <= request.generationIdOrMemberEpoch;
-  };
-  for (const auto& topic : request.topics) {
-    for (const auto& partition : topic.partitions) {
-      const PartitionId id{topic.topicId, partition.partitionIndex};
-      if (!holds(current.assigned, id) && !holds(current.revoking, id)) return false;
-    }
-  }
-  return true;
+/// Returns the classic member that sent a Heartbeat or a SyncGroup.
+template <class Request>
+Result<const ConsumerMember*> classicSender(const ConsumerGroup& group, const Request& request) {
+  KLAMM_TRY_ASSIGN(const ConsumerMember* member, group.identify(request.memberId, request.groupInstanceId));
+  if (!member->isClassic()) return fail(ErrorCode::UnknownMemberId);
+  if (request.generationId != member->current.epoch) return fail(ErrorCode::IllegalGeneration);
+  return member;
 }
 
 }  // namespace
@@ -492,33 +485,7 @@ void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPatte
   result.records.emplace_back(ConsumerRecord::of(query.groupId, {}, next));
 }
 
-// --- offsets and administration --------------------------------------------------------------------------------------
-
-ErrorCode ConsumerProtocol::validateCommit(const ConsumerGroup& group, const RequestInfo& info,
-                                           const protocol::OffsetCommitRequest& request) {
-  const std::int32_t epoch = request.generationIdOrMemberEpoch;
-  const bool isTransactional = info.producer.id >= 0;
-  if (epoch < 0 && group.members().empty()) return ErrorCode::None;
-  // Producers older than KIP-447 do not send a member id.
-  if (isTransactional && epoch == -1 && request.memberId.empty() && !request.groupInstanceId) return ErrorCode::None;
-  const ConsumerMember* member = group.member(request.memberId);
-  if (member == nullptr) return ErrorCode::UnknownMemberId;
-  if (!isTransactional && !member->isClassic() && info.version < kCommitHasMemberEpoch)
-    return ErrorCode::UnsupportedVersion;
-  if (epoch == member->current.epoch || (epoch < member->current.epoch && hasOwnedSince(member->current, request)))
-    return ErrorCode::None;
-  const bool knowsEpochs = !member->isClassic() && (!isTransactional || info.version >= kTxnCommitReportsStaleEpoch);
-  return knowsEpochs ? ErrorCode::StaleMemberEpoch : ErrorCode::IllegalGeneration;
-}
-
-ErrorCode ConsumerProtocol::validateFetch(const ConsumerGroup& group,
-                                          const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request) {
-  if (!request.memberId && request.memberEpoch < 0) return ErrorCode::None;
-  const ConsumerMember* member = request.memberId ? group.member(*request.memberId) : nullptr;
-  if (member == nullptr) return ErrorCode::UnknownMemberId;
-  if (request.memberEpoch == member->current.epoch) return ErrorCode::None;
-  return member->isClassic() ? ErrorCode::IllegalGeneration : ErrorCode::StaleMemberEpoch;
-}
+// --- administration --------------------------------------------------------------------------------------------------
 
 protocol::ConsumerGroupDescribeResponse::DescribedGroup ConsumerProtocol::describe(const ConsumerGroup& group) const {
   protocol::ConsumerGroupDescribeResponse::DescribedGroup described{
@@ -541,6 +508,250 @@ protocol::ConsumerGroupDescribeResponse::DescribedGroup ConsumerProtocol::descri
     describePartitions(member.target, *image_, described.members.back().targetAssignment);
   }
   return described;
+}
+
+// --- upgrade ---------------------------------------------------------------------------------------------------------
+
+Status ConsumerProtocol::checkUpgrade(const ClassicGroup& group, const ConsumerHeartbeat& call) const {
+  if (group.isIn(GroupState::Empty)) return call.pattern;
+  if (!config_.allowsUpgrade) return cannotUpgrade(group, "group.consumer.migration.policy does not allow it");
+  if (!group.usesConsumerProtocol()) return cannotUpgrade(group, "its members are not consumers");
+  if (group.members().size() > static_cast<std::size_t>(config_.consumerMaxSize))
+    return cannotUpgrade(group, "it has more members than group.consumer.max.size");
+  if (group.protocolBytes() > kMaxSubscriptionBytes) return cannotUpgrade(group, "its subscriptions are too large");
+  // A heartbeat that will be rejected must not convert the group.
+  const auto& instanceId = call.request.instanceId;
+  if (!group.hasMember(call.request.memberId) && !(instanceId && group.staticMemberId(*instanceId) != nullptr))
+    KLAMM_TRY(checkCapacity(group.members().size()));
+  return call.pattern;
+}
+
+void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
+                               GroupResult& result) {
+  auto records = checkUpgrade(group, *call).and_then([&] { return upgradeRecords(group, *image_); });
+  if (!records) {
+    call->reject(records.error(), result);
+    return;
+  }
+  result.records = *std::move(records);
+  result.andThen(now, [this, call](GroupResult& next, ErrorCode error, Moment later) {
+    if (error != ErrorCode::None) {
+      call->reject(error, next);
+      return;
+    }
+    const ConsumerGroup& converted = *find(call->request.groupId);
+    log_.info("group {} is now a consumer group", forLog(converted.groupId()));
+    next.replies = std::exchange(abandoned_.replies, {});
+    for (const auto& [id, member] : converted.members()) extendSession(converted, member, later);
+    serve(converted, call, later, next);
+  });
+}
+
+// --- downgrade -------------------------------------------------------------------------------------------------------
+
+bool ConsumerProtocol::canDowngrade(const ConsumerGroup& group, const Members& leaving) const {
+  const std::size_t remaining = group.members().size() - leaving.size();
+  std::size_t classic = group.classicMemberCount();
+  for (const ConsumerMember* member : leaving) classic -= member->isClassic() ? 1 : 0;
+  return config_.allowsDowngrade && remaining > 0 && classic == remaining &&
+         remaining <= static_cast<std::size_t>(config_.maxSize);
+}
+
+void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
+                                 const std::shared_ptr<MemberUpdate>& update, Moment now, GroupResult& result) {
+  const std::string groupId = group.groupId();
+  group.collectTombstones(result.records);
+  GroupRecord record{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)};
+  // The join may have raised the epoch. The other members need theirs to commit before they rejoin.
+  record.value->generation = update != nullptr ? update->groupEpoch : group.epoch().epoch;
+  result.records.emplace_back(std::move(record));
+  // The record holds only the selected protocol, but the members' others still count in the next vote.
+  std::map<std::string, MemberSettings> settings;
+  for (const auto& [id, member] : group.members())
+    if (member.isClassic()) settings.emplace(id, classicSettingsOf(member.metadata));
+  result.then = [this, groupId, settings, update](GroupResult& next, ErrorCode error, Moment later) {
+    if (error == ErrorCode::None) {
+      ClassicGroup& converted = *findGroup<ClassicGroup>(groups_, groupId);
+      log_.info("group {} is now a classic group", forLog(groupId));
+      for (auto& [id, member] : converted.members()) converted.setSettings(member, settings.at(id));
+      classic_.onLoaded(converted, later, next);
+    }
+    if (update != nullptr) update->done(*update, next, error, later);
+  };
+}
+
+void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update,
+                                          Moment now, GroupResult& result) {
+  extendSession(group, *group.member(update->memberId), now);
+  // Without a rebalance, the others keep what they have, so that must be their target.
+  bool isStale =
+      group.target().epoch < group.epoch().epoch || group.metadataHash(*image_) != group.epoch().metadataHash;
+  for (const auto& [id, member] : group.members())
+    isStale = isStale || (id != update->memberId && !member.hasReached(group.target().epoch));
+  update->memberEpoch = isStale ? group.member(update->memberId)->current.epoch : update->groupEpoch;
+  downgrade(group, {}, isStale, update, now, result);
+}
+
+// --- classic members -------------------------------------------------------------------------------------------------
+
+Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group,
+                                                      const protocol::JoinGroupRequest& request) const {
+  if (!config_.allowsUpgrade && !config_.allowsDowngrade) return fail(ErrorCode::InconsistentGroupProtocol);
+  const ConsumerMember* instance = group.staticMember(request.groupInstanceId);
+  const ConsumerMember* member = instance != nullptr ? instance : group.member(request.memberId);
+  if (member == nullptr) KLAMM_TRY(checkCapacity(group.members().size()));
+  const bool hasCommonProtocol = std::any_of(request.protocols.begin(), request.protocols.end(),
+                                             [&](const auto& one) { return group.allClassicMembersSupport(one.name); });
+  if (request.protocolType != kConsumerType || !hasCommonProtocol) return fail(ErrorCode::InconsistentGroupProtocol);
+  if (request.protocols.front().metadata.size() > kMaxSubscriptionBytes) return fail(ErrorCode::GroupMaxSizeReached);
+  if (request.groupInstanceId && !request.memberId.empty())
+    return group.identify(request.memberId, request.groupInstanceId);
+  return member;
+}
+
+void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
+                            const protocol::JoinGroupRequest& request, Respond<protocol::JoinGroupResponse> respond,
+                            Moment now, GroupResult& result) {
+  const auto admitted = admit(group, request);
+  if (!admitted) {
+    result.reply(std::move(respond), {.errorCode = admitted.error().code()});
+    return;
+  }
+  const ConsumerMember* before = *admitted;
+  const std::string memberId = request.memberId.empty() ? Uuid::random(random_).toString() : request.memberId;
+  if (request.memberId.empty() && !request.groupInstanceId && info.version >= kKnownIdRequired) {
+    result.reply(std::move(respond), {.errorCode = ErrorCode::MemberIdRequired, .memberId = memberId});
+    return;
+  }
+  const auto subscription = decodeSubscription(request.protocols.front().metadata);
+  if (!subscription) {
+    result.reply(std::move(respond), {.errorCode = ErrorCode::InconsistentGroupProtocol});
+    return;
+  }
+
+  MemberMetadata metadata = before != nullptr ? before->metadata : MemberMetadata();
+  if (request.groupInstanceId) metadata.instanceId = request.groupInstanceId;
+  metadata.clientId = info.clientId;
+  metadata.clientHost = info.clientHost;
+  if (const Status room = checkSubscription(group, before, subscription->topics); !room) {
+    result.reply(std::move(respond), {.errorCode = room.error().code()});
+    return;
+  }
+  applyClassicJoin(metadata, memberSettingsOf(request), *subscription);
+  const bool downgrades = request.groupInstanceId && before != nullptr && !before->isClassic() &&
+                          config_.allowsDowngrade && group.classicMemberCount() + 1 == group.members().size() &&
+                          group.members().size() <= static_cast<std::size_t>(config_.maxSize);
+
+  const auto update = std::make_shared<MemberUpdate>(
+      MemberUpdate{.groupId = group.groupId(), .memberId = memberId, .groupEpoch = group.epoch().epoch});
+  update->report = {ownedPartitionsOf(*subscription, *image_), store(group, before, memberId, metadata, result)};
+  const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
+  update->done = [this, shared, name = request.protocols.front().name](const MemberUpdate& updated, GroupResult& next,
+                                                                       ErrorCode error, Moment later) {
+    if (error != ErrorCode::None) {
+      next.reply(std::move(*shared), {.errorCode = error});
+      return;
+    }
+    next.reply(std::move(*shared), finishJoin(updated, name, later));
+  };
+  afterReplay(downgrades ? &ConsumerProtocol::downgradeAfterJoin : &ConsumerProtocol::assign, update, now, result);
+}
+
+/// The response names no leader, so the member goes on to SyncGroup without computing an assignment.
+protocol::JoinGroupResponse ConsumerProtocol::finishJoin(const MemberUpdate& update, const std::string& protocolName,
+                                                         Moment now) {
+  protocol::JoinGroupResponse response{
+      .protocolType = std::string(kConsumerType), .protocolName = protocolName, .memberId = update.memberId};
+  if (const ClassicGroup* converted = findGroup<ClassicGroup>(groups_, update.groupId)) {
+    response.generationId = update.memberEpoch;
+    response.protocolName = converted->protocolName();
+    return response;
+  }
+  const ConsumerGroup& group = *find(update.groupId);
+  const ConsumerMember& member = *group.member(update.memberId);
+  group.checkInvariants(member);
+  response.generationId = member.current.epoch;
+  timers_.cancel({TimerKey::Kind::Rebalance, update.groupId, member.id});
+  timers_.schedule({TimerKey::Kind::Sync, update.groupId, member.id}, now.at + member.metadata.rebalanceTimeout);
+  return response;
+}
+
+ErrorCode ConsumerProtocol::askToRejoin(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
+  const TimerKey key{TimerKey::Kind::Rebalance, group.groupId(), member.id};
+  if (!timers_.isScheduled(key)) timers_.schedule(key, now.at + member.metadata.rebalanceTimeout);
+  return ErrorCode::RebalanceInProgress;
+}
+
+protocol::SyncGroupResponse ConsumerProtocol::sync(const ConsumerGroup& group,
+                                                   const protocol::SyncGroupRequest& request, Moment now) {
+  const auto sender = classicSender(group, request);
+  if (!sender) return {.errorCode = sender.error().code()};
+  const ConsumerMember& member = **sender;
+  const MemberProtocol& selected = member.metadata.classic->protocols.front();
+  if ((request.protocolType && request.protocolType != kConsumerType) ||
+      (request.protocolName && request.protocolName != selected.name))
+    return {.errorCode = ErrorCode::InconsistentGroupProtocol};
+  // A member that must give up partitions learns which from this response.
+  if (member.current.epoch < group.target().epoch && member.current.state != MemberState::UnrevokedPartitions)
+    return {.errorCode = askToRejoin(group, member, now)};
+  timers_.cancel({TimerKey::Kind::Sync, group.groupId(), member.id});
+  extendSession(group, member, now);
+  return {.protocolType = request.protocolType,
+          .protocolName = request.protocolName,
+          .assignment = encodeAssignment(partitionsOf(member.current.assigned), selected.metadata, *image_)};
+}
+
+void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::HeartbeatRequest& request,
+                                 Respond<protocol::HeartbeatResponse> respond, Moment now, GroupResult& result) {
+  const auto sender = classicSender(group, request);
+  if (!sender) {
+    result.reply(std::move(respond), {.errorCode = sender.error().code()});
+    return;
+  }
+  extendSession(group, **sender, now);
+  const auto update = std::make_shared<MemberUpdate>(
+      MemberUpdate{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});
+  const auto shared = std::make_shared<Respond<protocol::HeartbeatResponse>>(std::move(respond));
+  update->done = [this, shared](const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
+    next.reply(std::move(*shared), {.errorCode = error != ErrorCode::None ? error : checkProgress(updated, later)});
+  };
+  // The new protocol's heartbeats keep the target up to date, unless the migration policy has left a group without any.
+  const bool isAllClassic = group.classicMemberCount() == group.members().size();
+  afterReplay(isAllClassic ? &ConsumerProtocol::assign : nullptr, update, now, result);
+}
+
+/// A classic member advances only in JoinGroup, so it must rejoin whenever it could advance.
+ErrorCode ConsumerProtocol::checkProgress(const MemberUpdate& update, Moment now) {
+  const ConsumerGroup& group = *find(update.groupId);
+  const ConsumerMember& member = *group.member(update.memberId);
+  if (member.hasReached(group.target().epoch)) return ErrorCode::None;
+  const bool waitsForOthers =
+      member.current.epoch == group.target().epoch && member.current.state == MemberState::UnreleasedPartitions &&
+      std::any_of(member.target.begin(), member.target.end(),
+                  [&](const PartitionId& one) { return !member.current.assigned.contains(one) && group.isOwned(one); });
+  return waitsForOthers ? ErrorCode::None : askToRejoin(group, member, now);
+}
+
+protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
+                                                     const protocol::LeaveGroupRequest& request, Moment now,
+                                                     GroupResult& result) {
+  protocol::LeaveGroupResponse response;
+  Members leaving;
+  std::set<const ConsumerMember*> seen;
+  for (const auto& identity : request.members) {
+    // An administrator removes a static member using only its instance id.
+    const ConsumerMember* instance = identity.memberId.empty() ? group.staticMember(identity.groupInstanceId) : nullptr;
+    const auto member =
+        group.identify(instance != nullptr ? instance->id : identity.memberId, identity.groupInstanceId);
+    if (member && seen.insert(*member).second) leaving.push_back(*member);
+    response.members.push_back({.memberId = identity.memberId,
+                                .groupInstanceId = identity.groupInstanceId,
+                                .errorCode = member ? ErrorCode::None : member.error().code()});
+  }
+  if (!leaving.empty())
+    remove(group, leaving, forLog(request.members.front().reason.value_or("a LeaveGroup request names it")), now,
+           result);
+  return response;
 }
 
 }  // namespace klamm::broker::coordinator

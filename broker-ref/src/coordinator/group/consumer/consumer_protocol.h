@@ -4,26 +4,14 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "coordinator/group/classic/classic_protocol.h"
+#include "coordinator/group/common/printable.h"
 #include "coordinator/group/consumer/assignment_builders.h"
-#include "coordinator/group/state/consumer_group.h"
-#include "coordinator/group/state/share_group.h"
+#include "coordinator/group/state/group_map.h"
 
 namespace klamm::broker::coordinator {
-
-using Group = std::variant<ClassicGroup, ConsumerGroup, ShareGroup>;
-/// Has stable addresses, because a Step may point to its group.
-using GroupMap = std::map<std::string, Group>;
-
-/// Returns null if the group does not exist or has another type.
-template <class Type>
-[[nodiscard]] Type* findGroup(GroupMap& groups, const std::string& groupId) {
-  const auto it = groups.find(groupId);
-  return it == groups.end() ? nullptr : std::get_if<Type>(&it->second);
-}
 
 /// A ConsumerGroupHeartbeat while it is handled. Threading: the loop.
 struct ConsumerHeartbeat {
@@ -64,10 +52,6 @@ class ConsumerProtocol {
   /// Stores the result of an AssignmentQuery, unless it is out of date.
   void onAssigned(const AssignmentQuery& query, Moment now, GroupResult& result);
   [[nodiscard]] protocol::ConsumerGroupDescribeResponse::DescribedGroup describe(const ConsumerGroup& group) const;
-  [[nodiscard]] static ErrorCode validateCommit(const ConsumerGroup& group, const RequestInfo& info,
-                                                const protocol::OffsetCommitRequest& request);
-  [[nodiscard]] static ErrorCode validateFetch(const ConsumerGroup& group,
-                                               const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request);
 
   // The classic protocol's requests in a consumer group.
   void join(const ConsumerGroup& group, const RequestInfo& info, const protocol::JoinGroupRequest& request,
@@ -104,7 +88,6 @@ class ConsumerProtocol {
   using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<MemberUpdate>&, Moment,
                                            GroupResult&);
 
-  // consumer_protocol.cc
   /// Returns the member that sent the heartbeat, the static member that it replaces, or null for a new member.
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const;
   void serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
@@ -139,7 +122,7 @@ class ConsumerProtocol {
   [[nodiscard]] const ConsumerGroup* find(const std::string& groupId) const;
   [[nodiscard]] std::string forLog(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 
-  // migration.cc
+  // Migration, and classic members.
   void upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
                GroupResult& result);
   [[nodiscard]] Status checkUpgrade(const ClassicGroup& group, const ConsumerHeartbeat& call) const;

@@ -1,9 +1,7 @@
-// Offsets and administration: commit, fetch, delete, expire, describe, list.
+#include "coordinator/group/offsets/offset_manager.h"
 
 #include <limits>
 #include <unordered_set>
-
-#include "coordinator/group/group_shard.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -11,8 +9,13 @@ namespace {
 /// The first OffsetCommit version that distinguishes a missing group from a wrong generation.
 constexpr std::int16_t kCommitReportsMissingGroup = 9;
 constexpr std::int16_t kTxnCommitReportsMissingGroup = 6;
-/// The first DescribeGroups version that reports a missing group as an error instead of "Dead" (KIP-1043).
-constexpr std::int16_t kDescribeReportsMissingGroup = 6;
+constexpr std::int16_t kCommitHasMemberEpoch = 9;
+constexpr std::int16_t kTxnCommitReportsStaleEpoch = 6;
+
+/// Pause between slices, so that other work can run.
+constexpr Millis kPauseBetweenSlices{1};
+/// Delay before retrying rejected tombstones. It may be long, because the offsets are already ignored.
+constexpr Millis kTombstoneRetryDelay{10'000};
 
 /// Matches Java's String.length(): characters that take four bytes in UTF-8 count twice.
 std::size_t utf16Length(std::string_view text) noexcept {
@@ -60,16 +63,57 @@ void hideUnstable(const PendingOffsets& pending, protocol::OffsetFetchResponse::
   }
 }
 
+/// Returns true if the member has owned each of the partitions since the request's epoch (KIP-1251).
+bool hasOwnedSince(const CurrentAssignment& current, const protocol::OffsetCommitRequest& request) {
+  const auto holds = [&](const OwnedPartitions& owned, const PartitionId& partition) {
+    const auto it = owned.find(partition);
+    return it != owned.end() && it->second <= request.generationIdOrMemberEpoch;
+  };
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const PartitionId id{topic.topicId, partition.partitionIndex};
+      if (!holds(current.assigned, id) && !holds(current.revoking, id)) return false;
+    }
+  }
+  return true;
+}
+
+ErrorCode validateConsumerCommit(const ConsumerGroup& group, const RequestInfo& info,
+                                 const protocol::OffsetCommitRequest& request) {
+  const std::int32_t epoch = request.generationIdOrMemberEpoch;
+  const bool isTransactional = info.producer.id >= 0;
+  if (epoch < 0 && group.members().empty()) return ErrorCode::None;
+  // Producers older than KIP-447 do not send a member id.
+  if (isTransactional && epoch == -1 && request.memberId.empty() && !request.groupInstanceId) return ErrorCode::None;
+  const ConsumerMember* member = group.member(request.memberId);
+  if (member == nullptr) return ErrorCode::UnknownMemberId;
+  if (!isTransactional && !member->isClassic() && info.version < kCommitHasMemberEpoch)
+    return ErrorCode::UnsupportedVersion;
+  if (epoch == member->current.epoch || (epoch < member->current.epoch && hasOwnedSince(member->current, request)))
+    return ErrorCode::None;
+  const bool knowsEpochs = !member->isClassic() && (!isTransactional || info.version >= kTxnCommitReportsStaleEpoch);
+  return knowsEpochs ? ErrorCode::StaleMemberEpoch : ErrorCode::IllegalGeneration;
+}
+
+ErrorCode validateConsumerFetch(const ConsumerGroup& group,
+                                const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request) {
+  if (!request.memberId && request.memberEpoch < 0) return ErrorCode::None;
+  const ConsumerMember* member = request.memberId ? group.member(*request.memberId) : nullptr;
+  if (member == nullptr) return ErrorCode::UnknownMemberId;
+  if (request.memberEpoch == member->current.epoch) return ErrorCode::None;
+  return member->isClassic() ? ErrorCode::IllegalGeneration : ErrorCode::StaleMemberEpoch;
+}
+
 }  // namespace
 
 // --- commit ----------------------------------------------------------------------------------------------------------
 
-ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::OffsetCommitRequest& request) {
+ErrorCode OffsetManager::validateCommit(const RequestInfo& info, const protocol::OffsetCommitRequest& request) {
   const bool isTransactional = info.producer.id >= 0;
-  if (const ClassicGroup* group = find(request.groupId))
+  if (const ClassicGroup* group = findClassicGroup(request.groupId))
     return classic_.validateCommit(*group, request, isTransactional);
   if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
-    return ConsumerProtocol::validateCommit(*group, info, request);
+    return validateConsumerCommit(*group, info, request);
   if (groups_.contains(request.groupId)) return ErrorCode::GroupIdNotFound;  // a share group
   if (request.generationIdOrMemberEpoch >= 0) {
     const std::int16_t since = isTransactional ? kTxnCommitReportsMissingGroup : kCommitReportsMissingGroup;
@@ -78,13 +122,13 @@ ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::Of
   return groups_.size() >= config_.maxGroups ? ErrorCode::CoordinatorNotAvailable : ErrorCode::None;
 }
 
-GroupResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                                      Respond<protocol::OffsetCommitResponse> respond, Moment now,
-                                      std::size_t maxBytes) {
+GroupResult OffsetManager::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
+                                         Respond<protocol::OffsetCommitResponse> respond, Moment now,
+                                         std::size_t maxBytes) {
   GroupResult result{.producer = info.producer};
   const bool isPlain = info.producer.id < 0;
   ErrorCode rejected = validateCommit(info, request);
-  ClassicGroup* group = find(request.groupId);
+  ClassicGroup* group = findClassicGroup(request.groupId);
   if (rejected == ErrorCode::None && group != nullptr && isPlain) classic_.extendSession(*group, request.memberId, now);
 
   if (rejected == ErrorCode::None && minimumBytes(request) > maxBytes)
@@ -131,14 +175,14 @@ GroupResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::O
 
 // --- fetch -----------------------------------------------------------------------------------------------------------
 
-GroupResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
-                                     Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
-                                     bool requireStable) {
+GroupResult OffsetManager::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
+                                        Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
+                                        bool requireStable) {
   GroupResult result;
   protocol::OffsetFetchResponse::OffsetFetchResponseGroup response;
   response.groupId = request.groupId;
   if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
-    response.errorCode = ConsumerProtocol::validateFetch(*group, request);
+    response.errorCode = validateConsumerFetch(*group, request);
   if (response.errorCode != ErrorCode::None) {
     result.reply(std::move(respond), std::move(response));
     return result;
@@ -179,16 +223,16 @@ GroupResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetF
 
 // --- delete ----------------------------------------------------------------------------------------------------------
 
-ErrorCode GroupShard::validateOffsetDelete(const std::string& groupId) {
+ErrorCode OffsetManager::validateOffsetDelete(const std::string& groupId) {
   if (findConsumerGroup(groupId) != nullptr) return ErrorCode::None;
-  const ClassicGroup* group = find(groupId);
+  const ClassicGroup* group = findClassicGroup(groupId);
   if (group == nullptr) return ErrorCode::GroupIdNotFound;
   // We cannot tell what members of a non-consumer group are reading.
   return group->isIn(GroupState::Empty) || group->usesConsumerProtocol() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
 
-GroupResult GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
-                                      Respond<protocol::OffsetDeleteResponse> respond) {
+GroupResult OffsetManager::deleteOffsets(const protocol::OffsetDeleteRequest& request,
+                                         Respond<protocol::OffsetDeleteResponse> respond) {
   GroupResult result;
   protocol::OffsetDeleteResponse response;
   response.errorCode = validateOffsetDelete(request.groupId);
@@ -218,113 +262,147 @@ GroupResult GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& reque
   return result;
 }
 
-ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
-  if (const ConsumerGroup* group = findConsumerGroup(groupId))
-    return group->members().empty() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
-  const ClassicGroup* group = find(groupId);
-  if (group == nullptr) return ErrorCode::GroupIdNotFound;
-  return group->isIn(GroupState::Empty) ? ErrorCode::None : ErrorCode::NonEmptyGroup;
+void OffsetManager::collectTombstones(const std::string& groupId, std::vector<CoordinatorRecord>& out) const {
+  offsets_.collectTombstones(groupId, out);
+  pending_.collectTombstones(groupId, out);
 }
 
-GroupResult GroupShard::deleteGroup(const std::string& groupId,
-                                    Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
-  GroupResult result;
-  protocol::DeleteGroupsResponse::DeletableGroupResult response;
-  response.groupId = groupId;
-  response.errorCode = validateGroupDelete(groupId);
-  if (response.errorCode == ErrorCode::None) {
-    result.atomic = false;
-    offsets_.collectTombstones(groupId, result.records);
-    pending_.collectTombstones(groupId, result.records);
-    if (const ConsumerGroup* group = findConsumerGroup(groupId))
-      group->collectTombstones(result.records);
-    else
-      result.records.emplace_back(GroupRecord{.group = groupId});
+// --- log -------------------------------------------------------------------------------------------------------------
+
+void OffsetManager::replay(const OffsetRecord& record, std::int64_t producerId) {
+  if (record.value) ensureGroup(groups_, record.group.text());
+  if (record.value && producerId >= 0) {
+    pending_.add(record, producerId);
+    return;
   }
-  result.reply(std::move(respond), std::move(response));
+  pending_.supersede(record);
+  offsets_.apply(record);
+}
+
+void OffsetManager::replayMarker(std::int64_t producerId, bool isCommit) {
+  for (const OffsetRecord& offset : pending_.end(producerId, isCommit)) {
+    ensureGroup(groups_, offset.group.text());
+    offsets_.apply(offset);
+  }
+}
+
+void OffsetManager::onLoaded(Moment now) {
+  timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry}, now.at + config_.offsetsRetentionCheckInterval);
+  // Topics may have been deleted while the partition had no leader, or just before a shutdown.
+  timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at);
+}
+
+void OffsetManager::unload() {
+  offsets_.clear();
+  pending_ = {};
+  expiryCursor_.clear();
+  removalCursor_.clear();
+}
+
+// --- retention -------------------------------------------------------------------------------------------------------
+
+GroupResult OffsetManager::restartExpiry(Moment now) {
+  GroupResult result;
+  expiryCursor_.clear();
+  expireOffsets(now, result);
   return result;
 }
 
-// --- describe and list -----------------------------------------------------------------------------------------------
-
-GroupResult GroupShard::describe(const RequestInfo& info, const std::string& groupId,
-                                 Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond) {
-  GroupResult result;
-  protocol::DescribeGroupsResponse::DescribedGroup described;
-  described.groupId = groupId;
-  const ClassicGroup* group = find(groupId);
-  described.groupState = groupStateName(group == nullptr ? GroupState::Dead : group->state());
-  if (group == nullptr) {
-    if (info.version >= kDescribeReportsMissingGroup) {
-      described.errorCode = ErrorCode::GroupIdNotFound;
-      described.errorMessage =
-          "Group " + groupId + (groups_.contains(groupId) ? " is not a classic group." : " not found.");
-    }
-    result.reply(std::move(respond), std::move(described));
-    return result;
-  }
-  const bool isStable = group->isIn(GroupState::Stable);
-  described.protocolType = group->protocolType().value_or("");
-  if (isStable) described.protocolData = group->protocolName().value_or("");
-  for (const auto& [id, member] : group->members()) {
-    protocol::DescribeGroupsResponse::DescribedGroupMember reported;
-    reported.memberId = id;
-    reported.groupInstanceId = member.groupInstanceId;
-    reported.clientId = member.clientId;
-    reported.clientHost = member.clientHost;
-    if (isStable) reported.memberMetadata = member.metadata(described.protocolData);
-    reported.memberAssignment = member.assignment;
-    described.members.push_back(std::move(reported));
-  }
-  result.reply(std::move(respond), std::move(described));
-  return result;
-}
-
-GroupResult GroupShard::describeConsumerGroup(
-    const std::string& groupId, Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond) {
-  GroupResult result;
-  protocol::ConsumerGroupDescribeResponse::DescribedGroup described{.groupId = groupId};
-  if (const ConsumerGroup* group = findConsumerGroup(groupId)) {
-    described = consumers_.describe(*group);
-  } else {
-    described.errorCode = ErrorCode::GroupIdNotFound;
-    described.errorMessage =
-        "Group " + groupId + (groups_.contains(groupId) ? " is not a consumer group." : " not found.");
-  }
-  result.reply(std::move(respond), std::move(described));
-  return result;
-}
-
-GroupResult GroupShard::list(const GroupFilter& filter, std::string& from,
-                             Respond<protocol::ListGroupsResponse> respond) {
-  GroupResult result;
-  protocol::ListGroupsResponse response;
-  const bool done = visitGroups(from, [&](const std::string& id, const Group& group) {
-    const auto add = [&](std::string protocolType, std::string_view state, std::string type) {
-      response.groups.push_back({.groupId = id,
-                                 .protocolType = std::move(protocolType),
-                                 .groupState = std::string(state),
-                                 .groupType = std::move(type)});
-    };
-    if (const auto* classic = std::get_if<ClassicGroup>(&group)) {
-      if (filter.passes(*classic))
-        add(classic->protocolType().value_or(""), groupStateName(classic->state()), "classic");
-      return std::size_t{0};
-    }
-    if (const auto* share = std::get_if<ShareGroup>(&group)) {
-      const auto state = share->members().empty() ? ConsumerGroupState::Empty : ConsumerGroupState::Stable;
-      if (filter.passes(state, true)) add("share", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "share");
-      return std::size_t{0};
-    }
-    const ConsumerGroup& consumerGroup = std::get<ConsumerGroup>(group);
-    const ConsumerGroupState state = consumerGroup.state();
-    if (filter.passes(state, false))
-      add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
-    return consumerGroup.members().size();
+void OffsetManager::expireOffsets(Moment now, GroupResult& result) {
+  result.atomic = false;
+  const bool done = visitGroups(groups_, expiryCursor_, [&](const std::string&, const Group& group) {
+    return std::visit([&](const auto& any) { return expireOffsetsOf(any, now, result); }, group);
   });
-  if (done) from.clear();
-  result.reply(std::move(respond), std::move(response));
-  return result;
+  timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry},
+                   now.at + (done ? config_.offsetsRetentionCheckInterval : kPauseBetweenSlices));
+  if (!result.records.empty()) log_.info("offsets past their retention: {} tombstones", result.records.size());
+}
+
+template <class Type>
+OffsetManager::ExpiryCounts OffsetManager::expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
+                                                              Moment now, GroupResult& result) {
+  const auto isExpired = [&](const OffsetAndMetadata& offset) {
+    if (offset.expireTimestamp)
+      return now.wallMillis + config_.ages.advancedSince(offset.commitTimestamp) >= *offset.expireTimestamp;
+    return now.wallMillis - config_.ages.backdate(since.value_or(offset.commitTimestamp)) >=
+           config_.offsetsRetention.count();
+  };
+  std::size_t visited = 0;
+  std::size_t expired = 0;
+  if (const OffsetStore::Topics* topics = offsets_.ofGroup(group.groupId())) {
+    const SharedId groupId = group.groupId();
+    for (const auto& [topic, partitions] : *topics) {
+      visited += partitions.size();
+      if (group.isSubscribedTo(topic)) continue;
+      for (const auto& [partition, offset] : partitions) {
+        if (!isExpired(offset) || pending_.has(group.groupId(), topic, partition)) continue;
+        result.records.emplace_back(OffsetRecord{.group = groupId, .topic = topic, .partition = partition});
+        ++expired;
+      }
+    }
+  }
+  return {.visited = visited, .expired = expired};
+}
+
+std::size_t OffsetManager::expireOffsetsOf(const ConsumerGroup& group, Moment now, GroupResult& result) {
+  const auto [visited, expired] = expireUnsubscribed(group, std::nullopt, now, result);
+  if (group.members().empty() && expired == visited && !pending_.has(group.groupId()))
+    group.collectTombstones(result.records);
+  return visited;
+}
+
+std::size_t OffsetManager::expireOffsetsOf(const ClassicGroup& group, Moment now, GroupResult& result) {
+  const bool isEmpty = group.isIn(GroupState::Empty);
+  const bool isLive = group.usesConsumerProtocol() && group.knowsSubscriptions() && group.isIn(GroupState::Stable);
+  if (!isEmpty && !isLive) return 0;
+  // For an empty group, retention starts when the last member left.
+  const auto [visited, expired] =
+      expireUnsubscribed(group, isEmpty && group.protocolType() ? group.stateTimestamp() : std::nullopt, now, result);
+  // Keep the group while a pending member may still join.
+  if (isEmpty && expired == visited && group.pendingJoin().empty() && !pending_.has(group.groupId()))
+    result.records.emplace_back(GroupRecord{.group = group.groupId()});
+  return visited;
+}
+
+// --- deleted topics --------------------------------------------------------------------------------------------------
+
+void OffsetManager::onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted,
+                             Moment now) {
+  topics_.update(std::move(topics), deleted, now.wallMillis);
+  if (deleted == nullptr) return;
+  removalCursor_.clear();
+  timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at);
+}
+
+void OffsetManager::removeDeletedTopics(Moment now, GroupResult& result) {
+  result.atomic = false;
+  const bool done = visitGroups(groups_, removalCursor_,
+                                [&](const std::string& id, const Group&) { return removeDeletedTopicsOf(id, result); });
+  if (!done) timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at + kPauseBetweenSlices);
+  if (!result.records.empty()) {
+    log_.info("offsets of deleted topics: {} tombstones", result.records.size());
+    result.ifRejected = [this, before = topics_](GroupResult&, Moment later) {
+      topics_ = before;
+      removalCursor_.clear();
+      timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, later.at + kTombstoneRetryDelay);
+    };
+  }
+  if (done) topics_.clearDeletions();
+}
+
+std::size_t OffsetManager::removeDeletedTopicsOf(const std::string& groupId, GroupResult& result) {
+  const OffsetStore::Topics* topics = offsets_.ofGroup(groupId);
+  if (topics == nullptr) return 0;
+  const SharedId shared = groupId;
+  std::size_t visited = 0;
+  for (const auto& [topic, partitions] : *topics) {
+    const TopicStatus status = topics_.statusOf(topic);
+    visited += partitions.size();
+    for (const auto& [partition, offset] : partitions)
+      if (!status.has(offset) && !pending_.has(groupId, topic, partition))
+        result.records.emplace_back(OffsetRecord{.group = shared, .topic = topic, .partition = partition});
+  }
+  return visited;
 }
 
 }  // namespace klamm::broker::coordinator

@@ -1,10 +1,16 @@
 #pragma once
 // The rules for members of share groups, and for creating and deleting the state of their partitions.
 
+#include <map>
 #include <memory>
 #include <string>
 
-#include "coordinator/group/consumer/consumer_protocol.h"
+#include "base/logging.h"
+#include "coordinator/common/timer_queue.h"
+#include "coordinator/group/common/group_config.h"
+#include "coordinator/group/common/printable.h"
+#include "coordinator/group/common/request_info.h"
+#include "coordinator/group/state/group_map.h"
 #include "protocol/76_share_group_heartbeat.h"
 
 namespace klamm::broker::coordinator {

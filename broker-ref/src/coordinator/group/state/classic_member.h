@@ -3,32 +3,18 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/clock.h"
 #include "coordinator/common/respond.h"
+#include "coordinator/group/common/member_protocol.h"
 #include "protocol/11_join_group.h"
 #include "protocol/14_sync_group.h"
 
 namespace klamm::broker::coordinator {
-
-/// An assignment protocol that a member supports, with the metadata it sends to the leader.
-struct MemberProtocol {
-  std::string name = {};
-  Buffer metadata = {};
-  friend bool operator==(const MemberProtocol&, const MemberProtocol&) = default;
-};
-
-/// A client may name a protocol twice; it counts once.
-[[nodiscard]] inline std::set<std::string_view> namesOf(const std::vector<MemberProtocol>& protocols) {
-  std::set<std::string_view> names;
-  for (const MemberProtocol& protocol : protocols) names.insert(protocol.name);
-  return names;
-}
 
 /// The member's details from its JoinGroup request. The buffers are copies: a slice would keep the whole request alive.
 struct MemberSettings {
