@@ -3,15 +3,19 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <new>
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
-#include "client/network/advertised_address.h"
+#include "client/network/sasl_client_authenticator.h"
+#include "client/network/tls_reloader.h"
 #include "protocol/field_versions.h"
 #include "protocol/frame.h"
+#include "security/login/login_manager.h"
 
 namespace klamm::client {
 namespace {
@@ -24,8 +28,6 @@ constexpr std::size_t kMaxFrameBeforeReady = 1024 * 1024;
 /// A connection attempt that takes longer than this logs a warning, so that users get feedback within a second.
 constexpr Millis kSlowConnect{900};
 
-constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
-
 Error noResponse() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
 
 Error withLoginAdvice(const Error& reason, const ClientSettings& settings) {
@@ -35,8 +37,18 @@ Error withLoginAdvice(const Error& reason, const ClientSettings& settings) {
 }
 
 ConnectionState::Timing timingOf(const ClientSettings& settings) {
-  return {{settings.reconnectBackoff, settings.reconnectBackoffMax},
-          {settings.connectionSetupTimeout, settings.connectionSetupTimeoutMax}};
+  return {.reconnect = {settings.reconnectBackoff, settings.reconnectBackoffMax},
+          .setup = {settings.connectionSetupTimeout, settings.connectionSetupTimeoutMax}};
+}
+
+/// Returns the version of ApiVersions to try after the broker has refused `refused`.
+std::int16_t fallbackVersion(const protocol::ApiVersionsResponse& response, std::int16_t refused) noexcept {
+  std::int16_t next = 0;
+  for (const auto& api : response.apiKeys) {
+    if (api.apiKey == static_cast<std::int16_t>(protocol::ApiKey::ApiVersions))
+      next = std::min<std::int16_t>(api.maxVersion, refused - 1);
+  }
+  return std::max<std::int16_t>(next, 0);
 }
 
 /// A request can be large, so a lack of memory fails only that request.
@@ -48,29 +60,20 @@ Result<BufferChain> encode(Call& call, std::int16_t version, std::int32_t correl
   }
 }
 
+/// A login takes several requests. Java counts it as a part of the connection's setup.
+Duration loginTimeout(const ClientSettings& settings) {
+  return std::max<Duration>(settings.requestTimeout, settings.connectionSetupTimeout);
+}
+
 }  // namespace
 
 BrokerConnection::BrokerConnection(ConnectionOwner& owner, NodeId node, Channel channel)
-    : owner_(owner), node_(node), channel_(channel), state_(timingOf(owner.settings())) {}
-
-std::string BrokerConnection::address() const {
-  const auto endpoint = owner_.endpointOf(node_, channel_);
-  if (endpoint) return endpoint->toString();
-  // The owner has forgotten the node. Bootstrap addresses have the ids -1, -2, ...
-  const auto& bootstrap = owner_.settings().bootstrap;
-  const auto index = static_cast<std::size_t>(-1 - node_);
-  return index < bootstrap.size() ? bootstrap[index].toString() : fmt::format("node {}", node_);
-}
-
-std::string BrokerConnection::name() const {
-  return fmt::format(
-      "{} ({})", address(),
-      node_ < 0 ? "bootstrap" : fmt::format("node {}, {}", node_, kChannelNames[static_cast<std::size_t>(channel_)]));
-}
-
-std::string BrokerConnection::whyUnreachable(const Error& reason) const {
-  return causeWithoutAddress(address(), reason);
-}
+    : owner_(owner),
+      node_(node),
+      channel_(channel),
+      clock_(owner.loop().clock()),
+      reporter_(owner, node, channel),
+      state_(timingOf(owner.settings())) {}
 
 // ---- From any thread -----------------------------------------------------------------------------------------------
 
@@ -98,10 +101,10 @@ void BrokerConnection::submit(Submission submission) {
     }
   }
   if (failedCalls.empty()) return;
-  auto late = std::make_shared<FailedCalls>(std::move(failedCalls));
-  if (!owner_.loop().post([self = shared_from_this(), late] { self->failCalls(std::move(*late)); }) && !late->empty()) {
-    failCalls(std::move(*late));
-  }
+  const auto shared = std::make_shared<FailedCalls>(std::move(failedCalls));
+  const bool isPosted =
+      owner_.loop().post([self = shared_from_this(), shared] { self->failCalls(std::move(*shared)); });
+  if (!isPosted) failCalls(std::move(*shared));
 }
 
 void BrokerConnection::connect() {
@@ -145,11 +148,12 @@ bool BrokerConnection::failing() const {
 
 bool BrokerConnection::canSendLocked(TimePoint now) const {
   return state_.isReady() && inFlight_.size() < owner_.settings().maxInFlight && throttledUntil_ <= now &&
-         !inFlight_.awaitsWrite() && !isSessionEndingLocked();
+         !inFlight_.awaitsWrite() && !session_.isRenewalDue(clock_);
 }
 
 /// Runs under the lock so that the in-flight order matches the wire order.
 void BrokerConnection::sendLocked(Submission submission, FailedCalls& failedCalls) {
+  KLAMM_CHECK(!inFlight_.awaitsWrite());  // a request that expects no response is always the newest
   Call& call = *submission.call;
   const TimePoint now = owner_.loop().now();
   const TimePoint stalledAt = now + call.options().timeout;
@@ -165,9 +169,9 @@ void BrokerConnection::sendLocked(Submission submission, FailedCalls& failedCall
     failedCalls.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
     return;
   }
-  nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
+  advanceCorrelationIdLocked();
   if (!call.options().expectsResponse) discardsResponses_ = true;
-  logRequest(call.key(), *version, id, *frame);
+  reporter_.logRequest(call.key(), *version, id, *frame);
   inFlight_.push({.correlationId = id,
                   .version = *version,
                   .stalledAt = stalledAt,
@@ -176,7 +180,13 @@ void BrokerConnection::sendLocked(Submission submission, FailedCalls& failedCall
                   .sentAt = now});
   startStallChecksLocked();
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
-  if (writeLocked(*std::move(frame))) completeWrittenLocked();
+  const Status written = writeLocked(*std::move(frame));
+  if (written) completeWrittenLocked();
+}
+
+void BrokerConnection::advanceCorrelationIdLocked() noexcept {
+  const bool wraps = nextCorrelationId_ == std::numeric_limits<std::int32_t>::max();
+  nextCorrelationId_ = wraps ? 0 : nextCorrelationId_ + 1;
 }
 
 /// Posts under the lock, so that the calls complete in their order. A closed socket has discarded its queue.
@@ -196,7 +206,7 @@ void BrokerConnection::onDrained(net::Connection& connection) {
     if (!waiting_.empty()) wakeByLocked(nextWakeLocked());
   }
   if (ConnectionLog& stalls = owner_.connectionLog(); stalls.awaitsResponse())
-    stalls.responded(address(), protocol::ApiKey::Produce, Millis(0), now);
+    stalls.responded(reporter_.address(), protocol::ApiKey::Produce, Millis(0), now);
   failCalls(std::move(failedCalls));
 }
 
@@ -209,12 +219,7 @@ void BrokerConnection::flushLocked(TimePoint now, FailedCalls& failedCalls) {
 }
 
 void BrokerConnection::failCalls(FailedCalls failedCalls) {
-  for (FailedCall& ended : failedCalls) {
-    if (ended.error)
-      ended.call->fail(std::move(ended.error));
-    else
-      ended.call->complete();
-  }
+  for (FailedCall& failed : failedCalls) failed.call->fail(std::move(failed.error));
 }
 
 // ---- Time (loop thread) --------------------------------------------------------------------------------------------
@@ -267,7 +272,8 @@ void BrokerConnection::drive() {
   if (connectNow && hasFreshCertificates()) startConnecting(failedCalls);
   {
     MutexLock lock(mutex_);
-    if (!closeIdleLocked(owner_.loop().now())) wakeByLocked(nextWakeLocked());
+    const bool hasClosed = closeIdleLocked(owner_.loop().now());
+    if (!hasClosed) wakeByLocked(nextWakeLocked());
   }
   failCalls(std::move(failedCalls));
 }
@@ -295,7 +301,7 @@ void BrokerConnection::expireWaitingLocked(TimePoint now, FailedCalls& failedCal
 bool BrokerConnection::closeIdleLocked(TimePoint now) {
   const Duration idle = owner_.settings().connectionsMaxIdle;
   if (idle <= Duration::zero() || !state_.isReady() || inFlight_.size() != 0 || !waiting_.empty()) return false;
-  if (isLoggingIn_ || now - socket_->lastActive() < idle) return false;
+  if (session_.isLoggingIn() || now - socket_->lastActive() < idle) return false;
   owner_.log().debug("connection to broker closed: idle");
   state_.retired();
   std::exchange(socket_, nullptr)->close(Error(ErrorCode::Cancelled, "idle"));
@@ -312,9 +318,10 @@ TimePoint BrokerConnection::nextWakeLocked() const {
   TimePoint when = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
   if (!waiting_.empty()) when = std::min(when, earliestWaitingLocked());
   const Duration idle = owner_.settings().connectionsMaxIdle;
-  if (isLoggingIn_ || awaitsCertificates_) return when;
+  if (session_.isLoggingIn() || awaitsCertificates_) return when;
   if (state_.isReady()) {
-    const std::size_t limit = isSessionEndingLocked() || inFlight_.awaitsWrite() ? 1 : owner_.settings().maxInFlight;
+    const std::size_t limit =
+        session_.isRenewalDue(clock_) || inFlight_.awaitsWrite() ? 1 : owner_.settings().maxInFlight;
     if (!waiting_.empty() && inFlight_.size() < limit) when = std::min(when, throttledUntil_);
     if (idle > Duration::zero()) {
       const TimePoint now = owner_.loop().now();
@@ -338,9 +345,10 @@ void BrokerConnection::startConnecting(FailedCalls& failedCalls) {
   const ClientSettings& settings = owner_.settings();
   MutexLock lock(mutex_);
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
+  KLAMM_CHECK(socket_ == nullptr && inFlight_.size() == 0);
   wantsConnection_ = false;
   discardsResponses_ = false;
-  session_.reset();
+  session_ = {};
   host_ = endpoint->host;
   net::ConnectionOptions options;
   options.socket = {.sendBuffer = settings.sendBuffer,
@@ -381,13 +389,14 @@ void BrokerConnection::negotiate(std::int16_t version) {
   MutexLock lock(mutex_);
   if (!socket_) return;
   negotiationVersion_ = version;
-  negotiationId_ = nextCorrelationId_++;
+  negotiationId_ = nextCorrelationId_;
+  advanceCorrelationIdLocked();
   auto frame = protocol::encodeRequest(request, version, negotiationId_, owner_.settings().clientId);
   if (!frame) {
     socket_->close(frame.error());
     return;
   }
-  logRequest(protocol::ApiKey::ApiVersions, version, negotiationId_, *frame);
+  reporter_.logRequest(protocol::ApiKey::ApiVersions, version, negotiationId_, *frame);
   (void)writeLocked(*std::move(frame));  // onClosed reports any failure
 }
 
@@ -415,14 +424,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   const auto response =
       protocol::decode<protocol::ApiVersionsResponse>(frame.slice(kHeader), unsupported ? 0 : version);
   if (unsupported && version > 0) {
-    std::int16_t next = 0;
-    if (response) {
-      for (const auto& api : response->apiKeys) {
-        if (api.apiKey == static_cast<std::int16_t>(protocol::ApiKey::ApiVersions))
-          next = std::min<std::int16_t>(api.maxVersion, version - 1);
-      }
-    }
-    negotiate(std::max<std::int16_t>(next, 0));
+    negotiate(response ? fallbackVersion(*response, version) : std::int16_t{0});
     return;
   }
   if (!response) {
@@ -436,19 +438,20 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   }
   auto versions = std::make_shared<const NodeVersions>(*response);
   owner_.versionsLearned(node_, versions);
-  owner_.connectionLog().reached(node_, address(), owner_.loop().now());
+  owner_.connectionLog().reached(node_, reporter_.address(), owner_.loop().now());
+  bool hasLoggedIn = false;
   {
     MutexLock lock(mutex_);
     if (socket_ != socket) return;
+    hasLoggedIn = session_.hasLoggedIn();
     versions_ = std::move(versions);
     if (response->throttleTimeMs > 0)
       throttledUntil_ = std::max(throttledUntil_, owner_.loop().now() + Millis(response->throttleTimeMs));
   }
-  if (owner_.logins() != nullptr && !session_) {
+  if (owner_.logins() != nullptr && !hasLoggedIn)
     logIn();
-    return;
-  }
-  becomeReady(socket);
+  else
+    becomeReady(socket);
 }
 
 void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socket) {
@@ -462,38 +465,161 @@ void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socke
     lastFailure_ = Error();
     negotiationDeadline_ = TimePoint::max();
     socket_->setMaxFrame(owner_.settings().maxResponse);
-    logInAgainAt_ = BootTime::max();  // even the shortest session carries the waiting calls
+    session_.suspendRenewal();  // even the shortest session carries the waiting calls
     flushLocked(owner_.loop().now(), failedCalls);
     wakeByLocked(nextWakeLocked());
-    logInAgainAt_ = session_.value_or(BootTime::max());
+    session_.scheduleRenewal();
   }
   failCalls(std::move(failedCalls));
   if (isNew) owner_.connectionReady(channel_);
+}
+
+// ---- Renewed certificates ------------------------------------------------------------------------------------------
+
+/// Returns false if the TLS files must be read first. drive() then runs again.
+bool BrokerConnection::hasFreshCertificates() {
+  TlsReloader* const reloader = owner_.tlsReloader();
+  if (reloader == nullptr) return true;
+  if (reloader->isFresh()) {
+    tlsGeneration_ = reloader->generation();
+    return true;
+  }
+  {
+    MutexLock lock(mutex_);
+    if (std::exchange(awaitsCertificates_, true)) return false;
+  }
+  reloader->awaitRead([self = shared_from_this()] {
+    MutexLock lock(self->mutex_);
+    self->awaitsCertificates_ = false;
+    self->wakeByLocked(self->owner_.loop().now());
+  });
+  return false;
+}
+
+/// The files may have changed since they were last read. If so, the calls wait for another attempt instead of failing.
+void BrokerConnection::handleLossUnlessRenewed(const Error& reason) {
+  TlsReloader* const reloader = owner_.tlsReloader();
+  std::shared_ptr<net::Connection> socket;
+  if (reloader != nullptr) {
+    MutexLock lock(mutex_);
+    // With TLS 1.3, the broker checks our certificate after our handshake has ended, and may just close the connection.
+    const bool mayBeRefused = state_.state() == ConnectionState::State::Negotiating && !session_.isLoggingIn() &&
+                              reason.code() == ErrorCode::NetworkException;
+    if (!state_.isReady() && (mayBeRefused || reason.code() == ErrorCode::TlsFailed)) socket = socket_;
+  }
+  if (reloader == nullptr || socket == nullptr) {
+    handleLoss(reason);
+    return;
+  }
+  reloader->awaitNewRead([self = shared_from_this(), reloader, socket, reason] {
+    {
+      MutexLock lock(self->mutex_);
+      if (self->socket_ != socket) return;
+    }
+    if (reloader->generation() == self->tlsGeneration_) {
+      self->handleLoss(reason);
+      return;
+    }
+    self->handleLoss(Error(ErrorCode::Cancelled, "connecting again with new certificates"), /*keepsWaiting=*/true);
+  });
+}
+
+// ---- Logging in ----------------------------------------------------------------------------------------------------
+
+/// An idle connection waits for its next request: brokers accept a handshake even after the session has ended.
+bool BrokerConnection::mustLogInAgainLocked() const {
+  return state_.isReady() && !session_.isLoggingIn() && session_.isRenewalDue(clock_) && !waiting_.empty() &&
+         inFlight_.size() == 0;
+}
+
+void BrokerConnection::logIn() {
+  std::weak_ptr<net::Connection> socket;
+  {
+    MutexLock lock(mutex_);
+    if (!socket_) return;
+    socket = socket_;
+    session_.beginLogin();
+    negotiationDeadline_ = owner_.loop().now() + loginTimeout(owner_.settings());
+    wakeByLocked(negotiationDeadline_);
+  }
+  auto send = [weak = weak_from_this(), socket](std::unique_ptr<Call> call) {
+    if (const auto self = weak.lock()) self->sendLoginRequest(socket.lock(), std::move(call));
+  };
+  auto done = [weak = weak_from_this(), socket](const Result<Millis>& lifetime) {
+    if (const auto self = weak.lock()) self->onLoginEnded(socket.lock(), lifetime);
+  };
+  const auto authenticator = std::make_shared<SaslClientAuthenticator>(SaslClientAuthenticator::Options{
+      .mechanism = owner_.logins()->mechanism(),
+      .timeout = loginTimeout(owner_.settings()),
+      .send = std::move(send),
+      .done = std::move(done),
+  });
+  owner_.logins()->begin(this, host_, [authenticator](Result<std::unique_ptr<security::SaslClient>> client) {
+    authenticator->start(std::move(client));
+  });
+}
+
+void BrokerConnection::sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call) {
+  FailedCalls failedCalls;
+  {
+    MutexLock lock(mutex_);
+    if (!socket || socket != socket_) return;
+    sendLocked({std::move(call)}, failedCalls);
+  }
+  failCalls(std::move(failedCalls));
+}
+
+void BrokerConnection::onLoginEnded(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime) {
+  bool isRenewal = false;
+  std::int16_t version = 0;
+  {
+    MutexLock lock(mutex_);
+    if (!socket || socket != socket_) return;
+    isRenewal = state_.isReady();
+    version = negotiationVersion_;
+    if (lifetime) session_.completeLogin(*lifetime, clock_.bootTime(), owner_.random());
+  }
+  if (lifetime) {
+    // Apache Kafka checks the cluster and node ids only after the login.
+    if (confirmsCluster_ && !isRenewal)
+      negotiate(version);
+    else
+      becomeReady(socket);
+    return;
+  }
+  if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();
+  // A new connection may succeed where a renewal fails, for example with a token for another principal.
+  const ErrorCode code = isRenewal ? ErrorCode::NetworkException : lifetime.error().code();
+  handleLoss(reporter_.loginError(code, lifetime.error()), /*keepsWaiting=*/isRenewal);
 }
 
 // ---- Responses and losses (loop thread) ----------------------------------------------------------------------------
 
 void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
   owner_.counters().incomingBytes += sizeof(std::int32_t) + frame.size();
-  Result<InFlightRequests::Request> request = fail(ErrorCode::None);
+  std::optional<InFlightRequests::Request> request;  // ApiVersions has none
   {
     MutexLock lock(mutex_);
     if (socket_.get() != &connection) return;
-    if (state_.isReady() || isLoggingIn_) {
+    if (state_.isReady() || session_.isLoggingIn()) {
       const auto id = protocol::correlationIdOf(frame);
-      if (id && discardsResponses_ && !inFlight_.contains(*id)) return;
-      request = id ? inFlight_.takeMatching(*id) : Result<InFlightRequests::Request>(fail(id.error()));
-      if (!request) {
-        socket_->close(request.error());
+      if (!id) {
+        socket_->close(id.error());
         return;
       }
+      if (discardsResponses_ && !inFlight_.contains(*id)) return;
+      auto matching = inFlight_.takeMatching(*id);
+      if (!matching) {
+        socket_->close(matching.error());
+        return;
+      }
+      request = *std::move(matching);
     }
   }
-  if (!request) {
+  if (request)
+    onResponse(*std::move(request), frame);
+  else
     onVersions(frame);
-    return;
-  }
-  onResponse(*std::move(request), frame);
 }
 
 void BrokerConnection::onFrameBegun(net::Connection& connection, BytesView front) {
@@ -514,9 +640,10 @@ void BrokerConnection::onFrameBegun(net::Connection& connection, BytesView front
 void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffer& frame) {
   const Call::Outcome outcome = request.call->decode(frame, request.version);
   hasResponded_ = true;
-  logResponse(request, outcome, frame.size());
-  if (request.anyNode ? outcome.refusal != ErrorCode::None : suggestsIsolation(outcome.refusal))
-    owner_.requestRefused(node_);
+  reporter_.logResponse(request, outcome, frame.size());
+  const bool countsAgainstNode =
+      request.anyNode ? outcome.refusal != ErrorCode::None : suggestsIsolation(outcome.refusal);
+  if (countsAgainstNode) owner_.requestRefused(node_);
   FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
@@ -543,19 +670,6 @@ void BrokerConnection::onClosed(net::Connection& connection, const Error& reason
   handleLossUnlessRenewed(reason);
 }
 
-void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const {
-  if (reason.context().starts_with(kCannotLogIn))
-    owner_.log().warn("{}", reason.context());
-  else if (wasLoggingIn && reason.code() != ErrorCode::Cancelled)
-    owner_.log().warn("{}{}: {}", kCannotLogIn, address(), whyUnreachable(reason));
-  else if (wasReady && node_ < 0 && reason.code() == ErrorCode::Cancelled)
-    owner_.log().debug("closed the bootstrap connection to {}", address());
-  else if (wasReady)
-    owner_.log().info("broker {}: disconnected: {}", name(), reason.message());
-  else if (reason.code() != ErrorCode::Cancelled)
-    owner_.connectionLog().unreachable(address(), whyUnreachable(reason), owner_.loop().now());
-}
-
 void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
   reason = owner_.explainFailure(node_, std::move(reason));
   FailedCalls failedCalls;
@@ -567,12 +681,13 @@ void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
     MutexLock lock(mutex_);
     if (!socket_ || closed_) return;
     wasReady = state_.isReady();
-    wasLoggingIn = isLoggingIn_;
+    wasLoggingIn = session_.isLoggingIn();
     // This is all that a SASL listener does to a client that does not log in.
     mayNeedLogin = wasReady && node_ < 0 && !hasResponded_ && inFlight_.size() > 0 &&
                    owner_.settings().sasl == nullptr && reason.code() == ErrorCode::NetworkException;
     if (mayNeedLogin) reason = withLoginAdvice(reason, owner_.settings());
-    auto kept = keepsWaiting ? std::optional(std::exchange(waiting_, {})) : std::nullopt;
+    std::optional<std::deque<Submission>> kept;
+    if (keepsWaiting) kept = std::exchange(waiting_, {});
     handleLossLocked(reason, owner_.loop().now(), failedCalls, rerouted);
     if (kept) {
       waiting_.swap(*kept);
@@ -580,7 +695,7 @@ void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
     }
     lastFailure_ = wasReady ? Error() : reason;
   }
-  logLoss(reason, wasReady && !mayNeedLogin, wasLoggingIn);
+  reporter_.logLoss(reason, {.wasReady = wasReady && !mayNeedLogin, .wasLoggingIn = wasLoggingIn});
   owner_.connectionLost(node_, reason);
   failCalls(std::move(failedCalls));
   for (Submission& submission : rerouted) owner_.submitElsewhere(std::move(submission));
@@ -594,8 +709,8 @@ void BrokerConnection::handleLossLocked(const Error& reason, TimePoint now, Fail
   socket_->close(reason);
   socket_.reset();
   state_.disconnected(now, owner_.random());
-  if (std::exchange(isLoggingIn_, false)) state_.loginFailed(now);
-  logInAgainAt_ = BootTime::max();
+  if (session_.isLoggingIn()) state_.loginFailed(now);
+  session_ = {};
   negotiationDeadline_ = TimePoint::max();
   throttledUntil_ = {};
   const bool keepsReason = reason.fatal() || reason.code() == ErrorCode::NetworkException;
@@ -645,8 +760,12 @@ void BrokerConnection::rerouteAnyNodeCalls(const Error& why) {
   std::deque<Submission> unsent;
   {
     MutexLock lock(mutex_);
-    for (Submission& submission : std::exchange(waiting_, {}))
-      (submission.anyNode ? unsent : waiting_).push_back(std::move(submission));
+    for (Submission& submission : std::exchange(waiting_, {})) {
+      if (submission.anyNode)
+        unsent.push_back(std::move(submission));
+      else
+        waiting_.push_back(std::move(submission));
+    }
   }
   for (Submission& submission : unsent) {
     submission.lastFailure = why;
@@ -679,6 +798,62 @@ void BrokerConnection::shutDown(const Error& reason) {
     } catch (const std::bad_alloc&) {  // the other calls must still end
     }
   }
+}
+
+// ---- Warnings about delays -----------------------------------------------------------------------------------------
+
+void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint when) {
+  owner_.loop().schedule(when, [this, weak = weak_from_this(), attempt] {
+    const auto self = weak.lock();
+    if (!self || !owner_.log().enabled(LogLevel::Warn)) return;
+    bool awaitsCredential = false;
+    {
+      const MutexLock lock(mutex_);
+      if (socket_.get() != attempt || state_.isReady()) return;
+      awaitsCredential = session_.isLoggingIn() && inFlight_.size() == 0;
+    }
+    const TimePoint now = owner_.loop().now();
+    if (awaitsCredential) {
+      reporter_.logSlowCredential();
+      return;
+    }
+    owner_.connectionLog().unreachable(reporter_.address(), "no response", now, /*isStillTrying=*/true);
+    scheduleSlowConnectWarning(attempt, now + ConnectionLog::kCheckInterval);
+  });
+}
+
+void BrokerConnection::startStallChecksLocked() noexcept {
+  if (checksForStalls_ || !owner_.log().enabled(LogLevel::Warn)) return;
+  try {
+    checksForStalls_ = owner_.loop().post([self = shared_from_this()] { self->scheduleStallCheck(); });
+  } catch (const std::bad_alloc&) {  // the next request tries again
+  }
+}
+
+void BrokerConnection::scheduleStallCheck() {
+  owner_.loop().schedule(owner_.loop().now() + ConnectionLog::kCheckInterval, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->checkForStall();
+  });
+}
+
+void BrokerConnection::checkForStall() {
+  protocol::ApiKey api = {};
+  TimePoint dueAt;
+  {
+    const MutexLock lock(mutex_);
+    const InFlightRequests::Request* oldest = inFlight_.oldest();
+    checksForStalls_ = oldest != nullptr;
+    if (oldest == nullptr) return;
+    api = oldest->call->key();
+    // A Fetch has fetch.max.wait.ms on top of the usual timeout. A throttle or a held request postpones the timeout.
+    const Duration timeout = oldest->call->options().timeout;
+    const Duration usual = api == protocol::ApiKey::Fetch ? owner_.settings().requestTimeout : timeout;
+    dueAt = std::max(oldest->sentAt, oldest->stalledAt - std::min(timeout, usual));
+  }
+  scheduleStallCheck();
+  const TimePoint now = owner_.loop().now();
+  if (now - dueAt >= ConnectionLog::kCheckInterval)
+    owner_.connectionLog().waiting(reporter_.address(), api, dueAt, now);
 }
 
 }  // namespace klamm::client

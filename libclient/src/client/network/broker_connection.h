@@ -2,83 +2,24 @@
 // One connection to one broker, and the requests that use it.
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
-#include "base/random.h"
-#include "client/config/client_settings.h"
-#include "client/network/connection_log.h"
+#include "client/network/connection_owner.h"
+#include "client/network/connection_reporter.h"
 #include "client/network/connection_state.h"
 #include "client/network/in_flight.h"
-#include "client/network/network_client.h"
 #include "client/network/node_versions.h"
+#include "client/network/sasl_session.h"
 #include "net/transport.h"
 
-namespace klamm::security {
-class LoginManager;
-class SaslClient;
-}  // namespace klamm::security
-
 namespace klamm::client {
-
-class TlsReloader;
-
-/// A call that has not been sent yet.
-struct Submission {
-  std::unique_ptr<Call> call = {};
-  bool anyNode = false;       ///< any broker can serve it
-  TimePoint waitsUntil = {};  ///< for a connection; see CallOptions::timeout
-  Error lastFailure = {};     ///< why the previously tried brokers were unreachable
-};
-
-/// See NetworkStats. Threading: any thread.
-struct ConnectionCounters {
-  std::atomic<std::uint64_t> created = 0;
-  std::atomic<std::uint64_t> failedAuthentications = 0;
-  std::atomic<std::uint64_t> incomingBytes = 0;
-  std::atomic<std::uint64_t> outgoingBytes = 0;
-};
-
-/// The client services that a connection uses. Called without the connection's lock. Threading: any thread.
-class ConnectionOwner {
- public:
-  virtual ~ConnectionOwner() = default;
-  [[nodiscard]] virtual const ClientSettings& settings() const = 0;
-  [[nodiscard]] virtual const Log& log() const = 0;
-  [[nodiscard]] virtual ConnectionLog& connectionLog() = 0;
-  [[nodiscard]] virtual net::Loop& loop() = 0;
-  [[nodiscard]] virtual net::Transport& transport() = 0;
-  [[nodiscard]] virtual Random& random() = 0;
-  [[nodiscard]] virtual ConnectionCounters& counters() = 0;
-  /// Returns null if connections need no login.
-  [[nodiscard]] virtual security::LoginManager* logins() = 0;
-  /// Returns null if there are no TLS files to reload. Use it only on the loop.
-  [[nodiscard]] virtual TlsReloader* tlsReloader() = 0;
-  [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node, Channel channel) const = 0;
-  /// Returns the cluster id that the node must confirm, or nullopt to skip the check.
-  [[nodiscard]] virtual std::optional<std::string> clusterToConfirm(NodeId node) const = 0;
-  virtual void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) = 0;
-  /// Called when a new connection can carry requests.
-  virtual void connectionReady(Channel channel) = 0;
-  /// Called when a different broker responds at the node's address.
-  virtual void rebootstrap() = 0;
-  /// Returns `reason`, or an error that points to the advertised address if the node has never responded there.
-  [[nodiscard]] virtual Error explainFailure(NodeId node, Error reason) = 0;
-  /// Called when a connection fails or is lost, before submitElsewhere() reroutes its unsent requests.
-  virtual void connectionLost(NodeId node, const Error& reason) = 0;
-  /// Called for a retriable error that another node might not give, before the call completes.
-  virtual void requestRefused(NodeId node) = 0;
-  /// Reroutes an unsent kAnyNode call because this node is unreachable.
-  virtual void submitElsewhere(Submission submission) = 0;
-};
 
 /// Connects on demand, negotiates versions, logs in, and sends requests within the in-flight limit and the quotas.
 /// Matches responses to requests, enforces deadlines and reconnects after a failure.
@@ -119,13 +60,12 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void onClosed(net::Connection& connection, const Error& reason) override;
 
  private:
-  /// Calls to complete once the lock is released.
+  /// A call to fail once the lock is released.
   struct FailedCall {
     std::unique_ptr<Call> call;
-    Error error;  ///< if unset, complete() with the decoded response
+    Error error;
   };
   using FailedCalls = std::vector<FailedCall>;
-  static constexpr std::string_view kCannotLogIn = "cannot log in to ";
 
   [[nodiscard]] bool canSendLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
   void sendLocked(Submission submission, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
@@ -133,18 +73,20 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
     owner_.counters().outgoingBytes += frame.size();
     return socket_->send(std::move(frame));
   }
+  void advanceCorrelationIdLocked() noexcept KLAMM_REQUIRES(mutex_);
   /// Completes a request that expects no response, if the kernel has all of it.
   void completeWrittenLocked() KLAMM_REQUIRES(mutex_);
   void flushLocked(TimePoint now, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
+
   void wakeByLocked(TimePoint when) KLAMM_REQUIRES(mutex_);
   void arm();
   void drive();
-  void startConnecting(FailedCalls& failedCalls);
   [[nodiscard]] TimePoint expiryLocked(const Submission& waiting) const KLAMM_REQUIRES(mutex_);
   void expireWaitingLocked(TimePoint now, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] bool closeIdleLocked(TimePoint now) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] TimePoint earliestWaitingLocked() const KLAMM_REQUIRES(mutex_);
   [[nodiscard]] TimePoint nextWakeLocked() const KLAMM_REQUIRES(mutex_);
+
   void handleLossLocked(const Error& reason, TimePoint now, FailedCalls& failedCalls, std::vector<Submission>& rerouted)
       KLAMM_REQUIRES(mutex_);
   /// Reroutes the calls that any node can serve and fails the others.
@@ -154,36 +96,34 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
   /// With `keepsWaiting`, the unsent calls wait for the next connection.
   void handleLoss(Error reason, bool keepsWaiting = false);
-  [[nodiscard]] bool hasFreshCertificates() KLAMM_EXCLUDES(mutex_);
   void handleLossUnlessRenewed(const Error& reason) KLAMM_EXCLUDES(mutex_);
+
+  [[nodiscard]] bool hasFreshCertificates() KLAMM_EXCLUDES(mutex_);
+  void startConnecting(FailedCalls& failedCalls);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
   void becomeReady(const std::shared_ptr<net::Connection>& socket) KLAMM_EXCLUDES(mutex_);
-  [[nodiscard]] bool isSessionEndingLocked() const KLAMM_REQUIRES(mutex_);
+
   [[nodiscard]] bool mustLogInAgainLocked() const KLAMM_REQUIRES(mutex_);
   void logIn() KLAMM_EXCLUDES(mutex_);
-  void authenticate(const std::weak_ptr<net::Connection>& socket, std::unique_ptr<security::SaslClient> client);
   void sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call);
-  void onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime);
-  void logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const;
+  void onLoginEnded(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime);
+
   void onResponse(InFlightRequests::Request request, const Buffer& frame);
-  void failCalls(FailedCalls failedCalls);
+  static void failCalls(FailedCalls failedCalls);
+
   /// Reports the connection attempt from `when` on, because an unreachable address can take a long time to fail.
   void scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint when);
-  void logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id, const BufferChain& frame) const noexcept;
-  void logResponse(const InFlightRequests::Request& request, const Call::Outcome& outcome, std::size_t bytes) noexcept
-      KLAMM_EXCLUDES(mutex_);
   /// Makes checkForStall() report the oldest request periodically, until none is in flight.
   void startStallChecksLocked() noexcept KLAMM_REQUIRES(mutex_);
   void scheduleStallCheck();
   void checkForStall();
-  [[nodiscard]] std::string address() const;
-  [[nodiscard]] std::string name() const;
-  [[nodiscard]] std::string whyUnreachable(const Error& reason) const;
 
   ConnectionOwner& owner_;
   const NodeId node_;
   const Channel channel_;
+  const Clock& clock_;
+  const ConnectionReporter reporter_;
 
   mutable Mutex mutex_;
   ConnectionState state_ KLAMM_GUARDED_BY(mutex_);
@@ -197,8 +137,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   TimePoint negotiationDeadline_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
   TimePoint throttledUntil_ KLAMM_GUARDED_BY(mutex_) = {};
   bool awaitsCertificates_ KLAMM_GUARDED_BY(mutex_) = false;
-  bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
-  BootTime logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = BootTime::max();
+  SaslSession session_ KLAMM_GUARDED_BY(mutex_);
   bool discardsResponses_ KLAMM_GUARDED_BY(mutex_) = false;  ///< some vendors' brokers respond despite acks=0
   bool checksForStalls_ KLAMM_GUARDED_BY(mutex_) = false;
   bool wantsConnection_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
@@ -212,10 +151,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   std::size_t attempts_ = 0;  ///< since the last response to a call; each starts at the host's next address
   Duration setupTimeout_ = {};
   bool confirmsCluster_ = false;  ///< the last ApiVersions request named the cluster
-  /// Set once the current socket has logged in. It becomes logInAgainAt_ when the waiting calls have been sent.
-  std::optional<BootTime> session_;
-  std::string host_;           ///< of the current socket
-  bool hasResponded_ = false;  ///< the broker has ever responded to more than ApiVersions
+  std::string host_;              ///< of the current socket
+  bool hasResponded_ = false;     ///< the broker has ever responded to more than ApiVersions
 };
 
 }  // namespace klamm::client

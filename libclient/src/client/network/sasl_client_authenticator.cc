@@ -33,7 +33,12 @@ Error handshakeError(const std::string& mechanism, const protocol::SaslHandshake
 
 }  // namespace
 
-void SaslClientAuthenticator::start() {
+void SaslClientAuthenticator::start(Result<std::unique_ptr<security::SaslClient>> client) {
+  if (!client) {
+    options_.done(fail(client.error()));
+    return;
+  }
+  client_ = *std::move(client);
   auto onResponse = [self = shared_from_this()](const Result<protocol::SaslHandshakeResponse>& response) {
     const Options& options = self->options_;
     if (!response) {
@@ -44,7 +49,7 @@ void SaslClientAuthenticator::start() {
       options.done(fail(handshakeError(options.mechanism, *response)));
       return;
     }
-    self->authenticate(options.client->firstMessage());
+    self->authenticate(self->client_->firstMessage());
   };
   // After version 0, the messages would have no Kafka framing.
   options_.send(makeCall(protocol::SaslHandshakeRequest{options_.mechanism},
@@ -52,7 +57,8 @@ void SaslClientAuthenticator::start() {
 }
 
 void SaslClientAuthenticator::authenticate(const std::string& message) {
-  if (++rounds_ > kMaxRounds) {
+  ++rounds_;
+  if (rounds_ > kMaxRounds) {
     options_.done(fail(ErrorCode::SaslAuthenticationFailed, "the broker does not complete the login"));
     return;
   }
@@ -66,7 +72,7 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
       self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
       return;
     }
-    std::string why = options.client->refusal();
+    std::string why = self->client_->refusal();
     if (why.empty()) why = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
     options.done(fail(loginErrorOf(response->errorCode),
                       fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(why))));
@@ -76,7 +82,7 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
 }
 
 void SaslClientAuthenticator::onChallenge(std::string_view challenge, Millis lifetime) {
-  const auto next = options_.client->respond(challenge);
+  const auto next = client_->respond(challenge);
   if (!next) {
     options_.done(fail(next.error().code(), fmt::format("the client refused the broker's {} response: {}",
                                                         options_.mechanism, next.error().context())));

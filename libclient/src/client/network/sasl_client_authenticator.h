@@ -15,7 +15,6 @@ class SaslClientAuthenticator : public std::enable_shared_from_this<SaslClientAu
  public:
   struct Options {
     std::string mechanism = {};
-    std::unique_ptr<security::SaslClient> client = {};
     Duration timeout = {};  ///< for each request
     /// Sends a request ahead of those that wait for the login.
     std::function<void(std::unique_ptr<Call>)> send = {};
@@ -24,14 +23,15 @@ class SaslClientAuthenticator : public std::enable_shared_from_this<SaslClientAu
   };
 
   explicit SaslClientAuthenticator(Options options) : options_(std::move(options)) {}
-  /// The pending request keeps this object alive.
-  void start();
+  /// Takes the result of LoginManager::begin(). The pending request keeps this object alive.
+  void start(Result<std::unique_ptr<security::SaslClient>> client);
 
  private:
   void authenticate(const std::string& message);
   void onChallenge(std::string_view challenge, Millis lifetime);
 
   Options options_;
+  std::unique_ptr<security::SaslClient> client_;
   int rounds_ = 0;
 };
 

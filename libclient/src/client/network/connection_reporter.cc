@@ -1,0 +1,90 @@
+#include "client/network/connection_reporter.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <new>
+#include <string_view>
+
+#include "client/errors/cause.h"
+#include "client/network/advertised_address.h"
+
+namespace klamm::client {
+namespace {
+
+constexpr std::string_view kCannotLogIn = "cannot log in to ";
+constexpr const char* kChannelNames[] = {"general", "fetch", "coordinator"};
+
+/// The size of a login request would reveal the length of the password.
+std::string frameSizeText(protocol::ApiKey api, std::uint64_t bytes) {
+  return api == protocol::ApiKey::SaslAuthenticate ? "" : fmt::format(", {} bytes", bytes);
+}
+
+}  // namespace
+
+std::string ConnectionReporter::address() const {
+  const auto endpoint = owner_.endpointOf(node_, channel_);
+  if (endpoint) return endpoint->toString();
+  // The owner has forgotten the node. Bootstrap addresses have the ids -1, -2, ...
+  const auto& bootstrap = owner_.settings().bootstrap;
+  const auto index = static_cast<std::size_t>(-1 - node_);
+  return index < bootstrap.size() ? bootstrap[index].toString() : fmt::format("node {}", node_);
+}
+
+std::string ConnectionReporter::name() const {
+  return fmt::format(
+      "{} ({})", address(),
+      node_ < 0 ? "bootstrap" : fmt::format("node {}, {}", node_, kChannelNames[static_cast<std::size_t>(channel_)]));
+}
+
+void ConnectionReporter::logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id,
+                                    const BufferChain& frame) const noexcept {
+  if (!owner_.log().enabled(LogLevel::Debug)) return;
+  try {
+    owner_.log().debug("{}: sent {} v{} #{} to node {}{}", owner_.settings().clientId, protocol::apiInfo(api).name,
+                       version, id, node_, frameSizeText(api, frame.size()));
+  } catch (const std::bad_alloc&) {
+  }
+}
+
+void ConnectionReporter::logResponse(const InFlightRequests::Request& request, const Call::Outcome& outcome,
+                                     std::size_t bytes) const noexcept {
+  const protocol::ApiKey api = request.call->key();
+  ConnectionLog& stalls = owner_.connectionLog();
+  try {
+    if (outcome.throttleMs > 0 || stalls.awaitsResponse())
+      stalls.responded(address(), api, Millis(outcome.throttleMs), owner_.loop().now());
+    if (!owner_.log().enabled(LogLevel::Debug)) return;
+    const ErrorCode error = outcome.broken ? outcome.broken.code() : request.call->firstError();
+    owner_.log().debug("{}: received {} v{} #{} from node {} after {:.1f} ms{}{}{}", owner_.settings().clientId,
+                       protocol::apiInfo(api).name, request.version, request.correlationId, node_,
+                       std::chrono::duration<double, std::milli>(owner_.loop().now() - request.sentAt).count(),
+                       frameSizeText(api, bytes),
+                       outcome.throttleMs > 0 ? fmt::format(", throttled for {} ms", outcome.throttleMs) : "",
+                       error == ErrorCode::None ? "" : fmt::format(": {}", errorName(error)));
+  } catch (const std::bad_alloc&) {  // the call must still complete
+  }
+}
+
+void ConnectionReporter::logLoss(const Error& reason, Phase phase) const {
+  if (reason.context().starts_with(kCannotLogIn))
+    owner_.log().warn("{}", reason.context());
+  else if (phase.wasLoggingIn && reason.code() != ErrorCode::Cancelled)
+    owner_.log().warn("{}{}: {}", kCannotLogIn, address(), causeWithoutAddress(address(), reason));
+  else if (phase.wasReady && node_ < 0 && reason.code() == ErrorCode::Cancelled)
+    owner_.log().debug("closed the bootstrap connection to {}", address());
+  else if (phase.wasReady)
+    owner_.log().info("broker {}: disconnected: {}", name(), reason.message());
+  else if (reason.code() != ErrorCode::Cancelled)
+    owner_.connectionLog().unreachable(address(), causeWithoutAddress(address(), reason), owner_.loop().now());
+}
+
+Error ConnectionReporter::loginError(ErrorCode code, const Error& cause) const {
+  return {code, fmt::format("{}{}: {}", kCannotLogIn, address(), causeOf(cause))};
+}
+
+void ConnectionReporter::logSlowCredential() const {
+  owner_.log().warn("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn, address());
+}
+
+}  // namespace klamm::client
