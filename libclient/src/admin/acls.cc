@@ -1,9 +1,9 @@
-// Creates, describes and deletes ACLs.
+#include "admin/acls.h"
 
 #include <algorithm>
 #include <span>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/29_describe_acls.h"
 #include "protocol/30_create_acls.h"
 #include "protocol/31_delete_acls.h"
@@ -134,8 +134,8 @@ Result<std::vector<AclBinding>> deletedAcls(const DeleteAclsResponse::DeleteAcls
 
 }  // namespace
 
-void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& options,
-                              OutcomesCallback<AclBinding, Nothing> done) {
+void createAcls(Router& router, std::vector<AclBinding> acls, const AdminOptions& options,
+                OutcomesCallback<AclBinding, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<AclBinding, Nothing>>(std::move(done));
   expectValid(acls, checkCreation, *collector);
   if (acls.empty()) return;
@@ -148,7 +148,7 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
                                  .host = entry.host,
                                  .operation = toWire(entry.operation),
                                  .permissionType = toWire(entry.permissionType)});
-  auto spec = specOf<CreateAclsRequest>("creating ACLs", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<CreateAclsRequest>(router, "creating ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<CreateAclsRequest> { return request; };
   spec.retriableError = [](const CreateAclsResponse& response) { return wrongController(response.results); };
   spec.done = [collector, acls = std::move(acls)](Result<CreateAclsResponse> response) {
@@ -159,16 +159,16 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
     for (std::size_t i = 0; i < std::min(acls.size(), response->results.size()); ++i)
       collector->fail(acls[i], errorOf(response->results[i].errorCode, response->results[i].errorMessage));
   };
-  RoutedCall<CreateAclsRequest>::start(router_, std::move(spec));
+  RoutedCall<CreateAclsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::describeAcls(AclBindingFilter filter, const AdminOptions& options,
-                                OutcomeCallback<std::vector<AclBinding>> done) {
+void describeAcls(Router& router, AclBindingFilter filter, const AdminOptions& options,
+                  OutcomeCallback<std::vector<AclBinding>> done) {
   if (Error error = checkFilter(filter)) {
     done({std::move(error), {}});
     return;
   }
-  auto spec = specOf<DescribeAclsRequest>("describing ACLs", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<DescribeAclsRequest>(router, "describing ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [filter = std::move(filter)](std::int16_t) -> Result<DescribeAclsRequest> {
     return wireFilterOf<DescribeAclsRequest>(filter);
   };
@@ -187,18 +187,18 @@ void NetworkAdmin::describeAcls(AclBindingFilter filter, const AdminOptions& opt
     std::sort(acls.begin(), acls.end());
     done({Error(), std::move(acls)});
   };
-  RoutedCall<DescribeAclsRequest>::start(router_, std::move(spec));
+  RoutedCall<DescribeAclsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::deleteAcls(std::vector<AclBindingFilter> filters, const AdminOptions& options,
-                              OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) {
+void deleteAcls(Router& router, std::vector<AclBindingFilter> filters, const AdminOptions& options,
+                OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) {
   auto collector = std::make_shared<ResultCollector<AclBindingFilter, std::vector<AclBinding>>>(std::move(done));
   expectValid(filters, checkFilter, *collector);
   if (filters.empty()) return;
   DeleteAclsRequest request;
   for (const AclBindingFilter& filter : filters)
     request.filters.push_back(wireFilterOf<DeleteAclsRequest::DeleteAclsFilter>(filter));
-  auto spec = specOf<DeleteAclsRequest>("deleting ACLs", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<DeleteAclsRequest>(router, "deleting ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DeleteAclsRequest> { return request; };
   spec.retriableError = [](const DeleteAclsResponse& response) { return wrongController(response.filterResults); };
   spec.done = [collector, filters = std::move(filters)](Result<DeleteAclsResponse> response) {
@@ -213,7 +213,7 @@ void NetworkAdmin::deleteAcls(std::vector<AclBindingFilter> filters, const Admin
         collector->fail(filters[i], acls.error());
     }
   };
-  RoutedCall<DeleteAclsRequest>::start(router_, std::move(spec));
+  RoutedCall<DeleteAclsRequest>::start(router, std::move(spec));
 }
 
 }  // namespace admin

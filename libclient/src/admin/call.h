@@ -19,6 +19,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "base/result.h"
+#include "base/time_limit.h"
 #include "client/client.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
@@ -113,8 +114,9 @@ class PendingRetry {
 /// Threading: any thread may call resolve(). Everything else, including callbacks, runs on the I/O thread.
 class Router {
  public:
-  explicit Router(client::Client& client)
+  Router(client::Client& client, Duration defaultTimeout)
       : client_(client),
+        defaultTimeout_(defaultTimeout),
         calls_(client.log(),
                {.activity = "finish", .advice = "the call fails after its timeout or default.api.timeout.ms"}) {}
 
@@ -127,6 +129,11 @@ class Router {
   /// Reports a failure. If the error suggests a stale route, the next resolve() looks it up again.
   void invalidate(const Route& route, const Error& error);
 
+  /// Returns the deadline of a call that starts now.
+  [[nodiscard]] TimePoint deadlineOf(const auto& options) const {
+    const TimePoint now = client_.loop().now();
+    return options.timeout ? after(now, *options.timeout) : now + defaultTimeout_;
+  }
   /// Returns the options for one request of a call that ends at `deadline`.
   [[nodiscard]] client::CallOptions callOptions(TimePoint deadline) const {
     return {.timeout = client_.settings().requestTimeout, .deadline = deadline};
@@ -143,6 +150,7 @@ class Router {
   Result<NodeId> nodeAt(const std::string& address);
 
   client::Client& client_;
+  const Duration defaultTimeout_;
   client::StallLog calls_;
   Mutex mutex_;
   std::map<std::string, NodeId> directNodes_ KLAMM_GUARDED_BY(mutex_);
@@ -186,6 +194,16 @@ struct CallSpec {
   std::int16_t maxVersion = std::numeric_limits<std::int16_t>::max();
   client::Channel channel = client::Channel::General;
 };
+
+/// Creates the first step of a call and starts its time limit. Later steps must reuse the deadline.
+template <class Request>
+[[nodiscard]] CallSpec<Request> specOf(const Router& router, std::string name, Route route, const auto& options) {
+  CallSpec<Request> spec;
+  spec.name = std::move(name);
+  spec.route = std::move(route);
+  spec.deadline = router.deadlineOf(options);
+  return spec;
+}
 
 /// Attempts a call until it succeeds, fails permanently, or runs out of time. Keeps itself alive until it is done.
 /// Threading: start() from any thread, then the I/O thread.

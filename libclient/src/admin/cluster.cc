@@ -1,9 +1,9 @@
-// Describes the cluster; lists, describes and changes configurations.
+#include "admin/cluster.h"
 
 #include <algorithm>
 #include <charconv>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/03_metadata.h"
 #include "protocol/32_describe_configs.h"
 #include "protocol/44_incremental_alter_configs.h"
@@ -169,24 +169,23 @@ void addChanges(IncrementalAlterConfigsRequest& request, const ConfigResource& r
 
 }  // namespace
 
-void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) {
-  const bool toControllers = client_->settings().toControllers;
+void describeCluster(Router& router, const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) {
+  const bool toControllers = router.client().settings().toControllers;
   if (toControllers && options.includeFencedBrokers) {
     done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
     return;
   }
-  auto spec = specOf<DescribeClusterRequest>("describing the cluster",
+  auto spec = specOf<DescribeClusterRequest>(router, "describing the cluster",
                                              Route::anyNode().orAddress(options.address).orActiveController(), options);
   DescribeClusterRequest request;
   if (toControllers) request.endpointType = client::kControllerEndpoints;
   request.includeFencedBrokers = options.includeFencedBrokers;
   spec.build = [request](std::int16_t) -> Result<DescribeClusterRequest> { return request; };
   const bool hasFallback = !toControllers && !options.includeFencedBrokers;
-  spec.done = [this, hasFallback, route = spec.route, deadline = spec.deadline,
+  spec.done = [&router, hasFallback, route = spec.route, deadline = spec.deadline,
                done = std::move(done)](Result<DescribeClusterResponse> response) {
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion && hasFallback) {
-      describeClusterByMetadata(router_, {.name = "describing the cluster", .route = route, .deadline = deadline},
-                                done);
+      describeClusterByMetadata(router, {.name = "describing the cluster", .route = route, .deadline = deadline}, done);
       return;
     }
     if (!response) {
@@ -199,14 +198,14 @@ void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, Outcom
     }
     done({Error(), clusterOf(*response, response->clusterId, [](const auto& broker) { return broker.brokerId; })});
   };
-  RoutedCall<DescribeClusterRequest>::start(router_, std::move(spec));
+  RoutedCall<DescribeClusterRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, const AdminOptions& options,
-                                       OutcomeCallback<std::vector<ConfigResource>> done) {
+void listConfigResources(Router& router, std::set<ConfigResource::Type> types, const AdminOptions& options,
+                         OutcomeCallback<std::vector<ConfigResource>> done) {
   using Request = protocol::ListConfigResourcesRequest;
   constexpr auto kVersionsWithTypes = protocol::versions::list_config_resources_request::kResourceTypes;
-  auto spec = specOf<Request>("listing config resources", Route::anyNode(), options);
+  auto spec = specOf<Request>(router, "listing config resources", Route::anyNode(), options);
   // Earlier versions always list the client metrics.
   if (types != std::set{ConfigResource::Type::ClientMetrics}) spec.minVersion = kVersionsWithTypes.first;
   spec.build = [=](std::int16_t version) -> Result<Request> {
@@ -229,11 +228,11 @@ void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, con
     std::sort(resources.begin(), resources.end());
     done({Error(), std::move(resources)});
   };
-  RoutedCall<Request>::start(router_, std::move(spec));
+  RoutedCall<Request>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const DescribeConfigsOptions& options,
-                                   OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) {
+void describeConfigs(Router& router, std::vector<ConfigResource> resources, const DescribeConfigsOptions& options,
+                     OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) {
   auto collector = std::make_shared<ConfigCollector>(std::move(done));
   collector->expectDistinct(resources);
   std::map<NodeId, std::vector<ConfigResource>> byNode;
@@ -244,20 +243,20 @@ void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const 
       collector->fail(resource, badBrokerId(resource));
   }
   for (auto& [node, requested] : byNode) {
-    auto spec = specOf<DescribeConfigsRequest>("describing configs", routeTo(node).orAddress(options.address), options);
+    auto spec =
+        specOf<DescribeConfigsRequest>(router, "describing configs", routeTo(node).orAddress(options.address), options);
     spec.build = [requested = requested, options](std::int16_t version) -> Result<DescribeConfigsRequest> {
       return describeConfigsRequest(requested, options, version);
     };
     spec.done = [collector, requested = std::move(requested)](Result<DescribeConfigsResponse> response) {
       takeConfigs(*collector, requested, std::move(response));
     };
-    RoutedCall<DescribeConfigsRequest>::start(router_, std::move(spec));
+    RoutedCall<DescribeConfigsRequest>::start(router, std::move(spec));
   }
 }
 
-void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
-                                           const AlterOptions& options,
-                                           OutcomesCallback<ConfigResource, Nothing> done) {
+void incrementalAlterConfigs(Router& router, std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
+                             const AlterOptions& options, OutcomesCallback<ConfigResource, Nothing> done) {
   using Request = IncrementalAlterConfigsRequest;
   auto collector = std::make_shared<ResultCollector<ConfigResource, Nothing>>(std::move(done));
   std::map<NodeId, Request> requests;
@@ -265,7 +264,8 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
     collector->expect(resource);
     // A broker validates changes to its own configuration. With bootstrap.controllers, the changes go to the active
     // controller instead.
-    const bool viaController = client_->settings().toControllers && resource.type == ConfigResource::Type::Broker;
+    const bool viaController =
+        router.client().settings().toControllers && resource.type == ConfigResource::Type::Broker;
     if (const auto node = nodeForResource(resource))
       addChanges(requests[viaController ? client::kAnyNode : *node], resource, operations);
     else
@@ -273,7 +273,7 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
   }
   for (auto& [node, request] : requests) {
     request.validateOnly = options.validateOnly;
-    auto spec = specOf<Request>("altering configs", routeTo(node), options);
+    auto spec = specOf<Request>(router, "altering configs", routeTo(node), options);
     spec.build = [built = request](std::int16_t) -> Result<Request> { return built; };
     spec.retriableError = [](const auto& response) { return wrongController(response.responses); };
     spec.done = [collector, requested = std::move(request.resources)](Result<Request::Response> response) {
@@ -284,7 +284,7 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
       for (const auto& result : response->responses)
         collector->fail(resourceOf(result), errorOf(result.errorCode, result.errorMessage));
     };
-    RoutedCall<Request>::start(router_, std::move(spec));
+    RoutedCall<Request>::start(router, std::move(spec));
   }
 }
 

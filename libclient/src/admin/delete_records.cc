@@ -1,16 +1,16 @@
-// Deletes the oldest records of partitions.
+#include "admin/delete_records.h"
 
+#include "admin/call_helpers.h"
 #include "admin/leader_call.h"
-#include "admin/network_admin.h"
 #include "protocol/21_delete_records.h"
 
 namespace klamm::admin {
 
-void NetworkAdmin::deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
-                                 OutcomesCallback<TopicPartition, DeletedRecords> done) {
+void deleteRecords(Router& router, std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
+                   OutcomesCallback<TopicPartition, DeletedRecords> done) {
   using Request = protocol::DeleteRecordsRequest;
   using Call = LeaderCall<Request, DeletedRecords>;
-  Call::Spec spec{.name = "deleting records", .deadline = deadlineOf(options)};
+  Call::Spec spec{.name = "deleting records", .deadline = router.deadlineOf(options)};
   for (const auto& entry : partitions) spec.partitions.insert(entry.first);
   spec.build = [wanted = std::move(partitions)](const TopicPartitions& hosted, client::CallOptions&) {
     Request request;
@@ -30,7 +30,7 @@ void NetworkAdmin::deleteRecords(std::map<TopicPartition, RecordsToDelete> parti
     }
     return outcomes;
   };
-  Call::start(router_, std::move(spec), std::move(done));
+  Call::start(router, std::move(spec), std::move(done));
 }
 
 }  // namespace klamm::admin

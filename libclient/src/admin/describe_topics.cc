@@ -1,10 +1,10 @@
-// Describes topics with the paged DescribeTopicPartitions API, or with Metadata on brokers that lack it.
+#include "admin/describe_topics.h"
 
 #include <algorithm>
 #include <functional>
 #include <tuple>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/03_metadata.h"
 #include "protocol/75_describe_topic_partitions.h"
 #include "protocol/field_versions.h"
@@ -204,19 +204,19 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
 
 }  // namespace
 
-void NetworkAdmin::describeTopics(std::vector<std::string> names, const DescribeOptions& options,
-                                  OutcomesCallback<std::string, TopicDescription> done) {
+void describeTopics(Router& router, std::vector<std::string> names, const DescribeOptions& options,
+                    OutcomesCallback<std::string, TopicDescription> done) {
   auto collector = std::make_shared<DescriptionCollector>(std::move(done));
   refuseEmptyNames(names, std::identity(), *collector);
   collector->expectDistinct(names);
   if (names.empty()) return;
-  auto spec =
-      specOf<DescribeTopicPartitionsRequest>("describing topics", Route::anyNode().orAddress(options.address), options);
-  std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(collector))->start();
+  auto spec = specOf<DescribeTopicPartitionsRequest>(router, "describing topics",
+                                                     Route::anyNode().orAddress(options.address), options);
+  std::make_shared<PagedDescription>(router, std::move(spec), std::move(names), std::move(collector))->start();
 }
 
-void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const DescribeOptions& options,
-                                      OutcomesCallback<std::string, TopicDescription> done) {
+void describeTopicsById(Router& router, std::vector<std::string> ids, const DescribeOptions& options,
+                        OutcomesCallback<std::string, TopicDescription> done) {
   auto collector = std::make_shared<DescriptionCollector>(std::move(done));
   MetadataRequest request;
   auto& topics = request.topics.emplace();
@@ -226,9 +226,10 @@ void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const Descri
     topic.name.reset();
   }
   if (topics.empty()) return;
-  auto spec = specOf<MetadataRequest>("describing topics", Route::anyNode().orAddress(options.address), options);
+  auto spec =
+      specOf<MetadataRequest>(router, "describing topics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = kMetadataById;
-  describeByMetadata(router_, std::move(spec), std::move(request), std::move(collector),
+  describeByMetadata(router, std::move(spec), std::move(request), std::move(collector),
                      [](const auto& topic) { return topic.topicId.toString(); });
 }
 

@@ -1,6 +1,6 @@
-// The levels of the cluster's features (KIP-584).
+#include "admin/features.h"
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "client/network/node_versions.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/57_update_features.h"
@@ -38,13 +38,13 @@ Error errorIn(const std::string& feature, const FeatureUpdate& update) {
 
 }  // namespace
 
-void NetworkAdmin::describeFeatures(const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) {
+void describeFeatures(Router& router, const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) {
   if (options.nodeId && !options.address.empty()) {
     done({{ErrorCode::IllegalArgument, kNodeOrAddress}, {}});
     return;
   }
   Route route = options.nodeId ? Route::to(*options.nodeId) : Route::anyNode();
-  auto spec = specOf<ApiVersionsRequest>("describing features",
+  auto spec = specOf<ApiVersionsRequest>(router, "describing features",
                                          std::move(route).orAddress(options.address).orActiveController(), options);
   spec.build = [](std::int16_t) -> Result<ApiVersionsRequest> { return client::apiVersionsRequest(); };
   spec.done = [done = std::move(done)](Result<ApiVersionsResponse> response) {
@@ -58,11 +58,11 @@ void NetworkAdmin::describeFeatures(const DescribeNodeOptions& options, OutcomeC
     }
     done({Error(), featuresOf(*response)});
   };
-  RoutedCall<ApiVersionsRequest>::start(router_, std::move(spec));
+  RoutedCall<ApiVersionsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, const AlterOptions& options,
-                                  TextOutcomes done) {
+void updateFeatures(Router& router, std::map<std::string, FeatureUpdate> updates, const AlterOptions& options,
+                    TextOutcomes done) {
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   for (const auto& [feature, update] : updates) collector->expect(feature);
   for (const auto& [feature, update] : updates) {
@@ -80,7 +80,8 @@ void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, 
     one.maxVersionLevel = update.maxVersionLevel;
     one.upgradeType = static_cast<std::int8_t>(update.upgradeType);
   }
-  auto spec = specOf<UpdateFeaturesRequest>("updating features", Route::controller().orActiveController(), options);
+  auto spec =
+      specOf<UpdateFeaturesRequest>(router, "updating features", Route::controller().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<UpdateFeaturesRequest> { return request; };
   spec.retriableError = [](const UpdateFeaturesResponse& response) {
     return response.errorCode == ErrorCode::NotController ? Error(response.errorCode) : Error();
@@ -99,7 +100,7 @@ void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, 
     for (const auto& result : response->results)
       collector->fail(result.feature, errorOf(result.errorCode, result.errorMessage));
   };
-  RoutedCall<UpdateFeaturesRequest>::start(router_, std::move(spec));
+  RoutedCall<UpdateFeaturesRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

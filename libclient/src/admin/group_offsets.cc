@@ -1,8 +1,8 @@
-// The offsets that groups have committed.
+#include "admin/group_offsets.h"
 
 #include <algorithm>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/47_offset_delete.h"
@@ -88,13 +88,12 @@ Error offsetsIn(const OffsetFetchResponse& response, OffsetMap& offsets) {
 
 }  // namespace
 
-void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
-                                            const ListGroupOffsetsOptions& options,
-                                            OutcomesCallback<std::string, OffsetMap> done) {
+void listConsumerGroupOffsets(Router& router, std::map<std::string, std::optional<TopicPartitions>> groups,
+                              const ListGroupOffsetsOptions& options, OutcomesCallback<std::string, OffsetMap> done) {
   auto collector = std::make_shared<ResultCollector<std::string, OffsetMap>>(std::move(done));
   for (const auto& [group, partitions] : groups) collector->expect(group);
   for (const auto& [group, partitions] : groups) {
-    auto spec = specOf<OffsetFetchRequest>("listing consumer group offsets",
+    auto spec = specOf<OffsetFetchRequest>(router, "listing consumer group offsets",
                                            Route::coordinatorOf(group).orAddress(options.address), options);
     if (!partitions) spec.minVersion = protocol::versions::offset_fetch_request::kTopicsNullable.first;
     spec.maxVersion = protocol::versions::offset_fetch_request::groups::topics::kName.last;
@@ -115,16 +114,16 @@ void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<
       else
         collector->set(group, std::move(offsets));
     };
-    RoutedCall<OffsetFetchRequest>::start(router_, std::move(spec));
+    RoutedCall<OffsetFetchRequest>::start(router, std::move(spec));
   }
 }
 
-void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions partitions,
-                                              const AdminOptions& options,
-                                              OutcomesCallback<TopicPartition, Nothing> done) {
+void deleteConsumerGroupOffsets(Router& router, std::string group, TopicPartitions partitions,
+                                const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   for (const TopicPartition& one : partitions) collector->expect(one);
-  auto spec = specOf<OffsetDeleteRequest>("deleting consumer group offsets", Route::coordinatorOf(group), options);
+  auto spec =
+      specOf<OffsetDeleteRequest>(router, "deleting consumer group offsets", Route::coordinatorOf(group), options);
   spec.build = [group, topics = byTopic(partitions)](std::int16_t) -> Result<OffsetDeleteRequest> {
     OffsetDeleteRequest request;
     request.groupId = group;
@@ -151,11 +150,11 @@ void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions
       for (const auto& one : topic.partitions) collector->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
   };
-  RoutedCall<OffsetDeleteRequest>::start(router_, std::move(spec));
+  RoutedCall<OffsetDeleteRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
-                                             OutcomesCallback<TopicPartition, Nothing> done) {
+void alterConsumerGroupOffsets(Router& router, std::string group, OffsetMap offsets, const AdminOptions& options,
+                               OutcomesCallback<TopicPartition, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   if (offsets.empty()) return;
   for (const auto& [partition, committed] : offsets) collector->expect(partition);
@@ -178,8 +177,8 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
     one.committedMetadata = committed.metadata;
   }
   for (auto& [name, topic] : topics) request.topics.push_back(std::move(topic));
-  auto spec =
-      specOf<OffsetCommitRequest>("altering consumer group offsets", Route::coordinatorOf(std::move(group)), options);
+  auto spec = specOf<OffsetCommitRequest>(router, "altering consumer group offsets",
+                                          Route::coordinatorOf(std::move(group)), options);
   spec.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
   spec.build = [request](std::int16_t) -> Result<OffsetCommitRequest> { return request; };
   spec.retriableError = [](const auto& response) {
@@ -202,7 +201,7 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
       for (const auto& one : topic.partitions) collector->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
   };
-  RoutedCall<OffsetCommitRequest>::start(router_, std::move(spec));
+  RoutedCall<OffsetCommitRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

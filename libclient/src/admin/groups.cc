@@ -1,9 +1,9 @@
-// Listing, describing and deleting groups, and removing their members.
+#include "admin/groups.h"
 
 #include <algorithm>
 #include <cctype>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "base/text.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/15_describe_groups.h"
@@ -324,11 +324,11 @@ class GroupListCollector {
 
 }  // namespace
 
-void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
+void listGroups(Router& router, const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
   auto list = std::make_shared<GroupListCollector>(std::move(done));
-  const TimePoint deadline = deadlineOf(options);
-  routeToAll(router_, "listing groups", options.address, deadline,
-             [this, options, deadline, list](const auto& brokers) {
+  const TimePoint deadline = router.deadlineOf(options);
+  routeToAll(router, "listing groups", options.address, deadline,
+             [&router, options, deadline, list](const auto& brokers) {
                if (!brokers) return list->fail(brokers.error());
                for (const auto& [id, route] : *brokers) {
                  CallSpec<ListGroupsRequest> spec{.name = "listing groups", .route = route, .deadline = deadline};
@@ -354,67 +354,71 @@ void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<
                    else
                      list->fail(response.error());
                  };
-                 RoutedCall<ListGroupsRequest>::start(router_, std::move(spec));
+                 RoutedCall<ListGroupsRequest>::start(router, std::move(spec));
                }
              });
 }
 
-void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions& options,
-                                          OutcomesCallback<std::string, ConsumerGroupDescription> done) {
+void describeConsumerGroups(Router& router, std::vector<std::string> groups, const DescribeOptions& options,
+                            OutcomesCallback<std::string, ConsumerGroupDescription> done) {
   auto collector = std::make_shared<ResultCollector<std::string, ConsumerGroupDescription>>(std::move(done));
   collector->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeEitherType(router_,
+    describeEitherType(router,
                        {.name = "describing consumer groups",
                         .group = id,
-                        .deadline = deadlineOf(options),
+                        .deadline = router.deadlineOf(options),
                         .address = options.address},
                        into(collector, id));
 }
 
-void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
-                                         OutcomesCallback<std::string, ClassicGroupDescription> done) {
+void describeClassicGroups(Router& router, std::vector<std::string> groups, const DescribeOptions& options,
+                           OutcomesCallback<std::string, ClassicGroupDescription> done) {
   auto collector = std::make_shared<ResultCollector<std::string, ClassicGroupDescription>>(std::move(done));
   collector->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeClassic(
-        router_,
-        {.name = "describing classic groups", .group = id, .deadline = deadlineOf(options), .address = options.address},
-        into(collector, id));
+    describeClassic(router,
+                    {.name = "describing classic groups",
+                     .group = id,
+                     .deadline = router.deadlineOf(options),
+                     .address = options.address},
+                    into(collector, id));
 }
 
-void NetworkAdmin::describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
-                                       OutcomesCallback<std::string, ShareGroupDescription> done) {
+void describeShareGroups(Router& router, std::vector<std::string> groups, const DescribeOptions& options,
+                         OutcomesCallback<std::string, ShareGroupDescription> done) {
   auto collector = std::make_shared<ResultCollector<std::string, ShareGroupDescription>>(std::move(done));
   collector->expectDistinct(groups);
   for (const std::string& id : groups) {
     protocol::ShareGroupDescribeRequest request;
     request.groupIds = {id};
-    describeWith(
-        router_,
-        {.name = "describing share groups", .group = id, .deadline = deadlineOf(options), .address = options.address},
-        std::move(request), into(collector, id));
+    describeWith(router,
+                 {.name = "describing share groups",
+                  .group = id,
+                  .deadline = router.deadlineOf(options),
+                  .address = options.address},
+                 std::move(request), into(collector, id));
   }
 }
 
-void NetworkAdmin::removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
-                                                  const RemoveMembersOptions& options, TextOutcomes done) {
+void removeMembersFromConsumerGroup(Router& router, std::string group, std::vector<std::string> instanceIds,
+                                    const RemoveMembersOptions& options, TextOutcomes done) {
   std::vector<MemberDescription> members;
   for (std::string& id : instanceIds) members.push_back({.groupInstanceId = std::move(id)});
-  removeMembers(router_, {"removing members from a consumer group", std::move(group), deadlineOf(options)}, members,
-                options.reason, std::move(done));
+  removeMembers(router, {"removing members from a consumer group", std::move(group), router.deadlineOf(options)},
+                members, options.reason, std::move(done));
 }
 
-void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const RemoveMembersOptions& options,
-                                                     OutcomeCallback<Nothing> done) {
-  const GroupCall call{"removing all members from a consumer group", std::move(group), deadlineOf(options)};
+void removeAllMembersFromConsumerGroup(Router& router, std::string group, const RemoveMembersOptions& options,
+                                       OutcomeCallback<Nothing> done) {
+  const GroupCall call{"removing all members from a consumer group", std::move(group), router.deadlineOf(options)};
   describeEitherType(
-      router_, call, [this, call, reason = options.reason, done](Result<ConsumerGroupDescription> found) {
+      router, call, [&router, call, reason = options.reason, done](Result<ConsumerGroupDescription> found) {
         if (!found) {
           done({found.error(), {}});
           return;
         }
-        removeMembers(router_, call, found->members, reason, [done](const Outcomes<std::string, Nothing>& outcomes) {
+        removeMembers(router, call, found->members, reason, [done](const Outcomes<std::string, Nothing>& outcomes) {
           for (const auto& [member, outcome] : outcomes)
             if (outcome.error) {
               done(outcome);
@@ -425,13 +429,14 @@ void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const Re
       });
 }
 
-void NetworkAdmin::deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
-                                        TextOutcomes done) {
-  deleteGroups(router_, "deleting consumer groups", std::move(groups), deadlineOf(options), std::move(done));
+void deleteConsumerGroups(Router& router, std::vector<std::string> groups, const AdminOptions& options,
+                          TextOutcomes done) {
+  deleteGroups(router, "deleting consumer groups", std::move(groups), router.deadlineOf(options), std::move(done));
 }
 
-void NetworkAdmin::deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) {
-  deleteGroups(router_, "deleting share groups", std::move(groups), deadlineOf(options), std::move(done));
+void deleteShareGroups(Router& router, std::vector<std::string> groups, const AdminOptions& options,
+                       TextOutcomes done) {
+  deleteGroups(router, "deleting share groups", std::move(groups), router.deadlineOf(options), std::move(done));
 }
 
 }  // namespace klamm::admin

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/03_metadata.h"
 #include "protocol/field_versions.h"
 

@@ -1,9 +1,9 @@
-// Lists offsets.
+#include "admin/list_offsets.h"
 
 #include <algorithm>
 
+#include "admin/call_helpers.h"
 #include "admin/leader_call.h"
-#include "admin/network_admin.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"
@@ -40,11 +40,11 @@ Outcomes<TopicPartition, ListedOffset> listedOffsetsIn(const ListOffsetsResponse
 
 }  // namespace
 
-void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions& options,
-                               OutcomesCallback<TopicPartition, ListedOffset> done) {
+void listOffsets(Router& router, std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions& options,
+                 OutcomesCallback<TopicPartition, ListedOffset> done) {
   using Call = LeaderCall<ListOffsetsRequest, ListedOffset>;
   Call::Spec spec{.name = "listing offsets",
-                  .deadline = deadlineOf(options),
+                  .deadline = router.deadlineOf(options),
                   .replica = options.nodeId,
                   .address = options.address,
                   .waitsForTopics = false};
@@ -70,7 +70,7 @@ void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, 
     return request;
   };
   spec.read = listedOffsetsIn;
-  Call::start(router_, std::move(spec), std::move(done));
+  Call::start(router, std::move(spec), std::move(done));
 }
 
 }  // namespace klamm::admin

@@ -1,8 +1,8 @@
-// Describes the brokers' log directories and moves replicas between them.
+#include "admin/log_dirs.h"
 
 #include <set>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/34_alter_replica_log_dirs.h"
 #include "protocol/35_describe_log_dirs.h"
 
@@ -90,14 +90,14 @@ AlterRequest alterRequest(const Replicas& replicas, const std::map<TopicPartitio
 
 }  // namespace
 
-void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const AdminOptions& options,
-                                   OutcomesCallback<std::int32_t, LogDirs> done) {
+void describeLogDirs(Router& router, std::vector<std::int32_t> brokers, const AdminOptions& options,
+                     OutcomesCallback<std::int32_t, LogDirs> done) {
   auto collector = std::make_shared<ResultCollector<std::int32_t, LogDirs>>(std::move(done));
   std::set<NodeId> valid;
   for (const NodeId broker : brokers)
     if (expectFrom(broker, broker, *collector)) valid.insert(broker);
   for (const NodeId broker : valid) {
-    auto spec = specOf<DescribeRequest>("describing log directories", Route::to(broker), options);
+    auto spec = specOf<DescribeRequest>(router, "describing log directories", Route::to(broker), options);
     spec.build = [](std::int16_t) -> Result<DescribeRequest> {
       DescribeRequest request;
       request.topics.reset();
@@ -106,36 +106,35 @@ void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const Admi
     spec.done = [collector, broker](Result<DescribeRequest::Response> response) {
       setResult(*collector, broker, logDirsOf(response));
     };
-    RoutedCall<DescribeRequest>::start(router_, std::move(spec));
+    RoutedCall<DescribeRequest>::start(router, std::move(spec));
   }
 }
 
-void NetworkAdmin::describeReplicaLogDirs(std::vector<TopicPartitionReplica> replicas, const AdminOptions& options,
-                                          OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) {
+void describeReplicaLogDirs(Router& router, std::vector<TopicPartitionReplica> replicas, const AdminOptions& options,
+                            OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartitionReplica, ReplicaLogDirInfo>>(std::move(done));
   std::map<NodeId, Replicas> byBroker;
   for (const auto& replica : replicas)
     if (expectFrom(replica.brokerId, replica, *collector)) byBroker[replica.brokerId].insert(replica);
   for (auto& [broker, hosted] : byBroker) {
-    auto spec = specOf<DescribeRequest>("describing replica log directories", Route::to(broker), options);
+    auto spec = specOf<DescribeRequest>(router, "describing replica log directories", Route::to(broker), options);
     spec.build = [request = describeRequest(hosted)](std::int16_t) -> Result<DescribeRequest> { return request; };
     spec.done = [collector, requested = std::move(hosted)](Result<DescribeRequest::Response> response) {
       const auto logDirs = logDirsOf(response);
       for (const auto& replica : requested) setResult(*collector, replica, locate(replica, logDirs));
     };
-    RoutedCall<DescribeRequest>::start(router_, std::move(spec));
+    RoutedCall<DescribeRequest>::start(router, std::move(spec));
   }
 }
 
-void NetworkAdmin::alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs,
-                                       const AdminOptions& options,
-                                       OutcomesCallback<TopicPartitionReplica, Nothing> done) {
+void alterReplicaLogDirs(Router& router, std::map<TopicPartitionReplica, std::string> logDirs,
+                         const AdminOptions& options, OutcomesCallback<TopicPartitionReplica, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartitionReplica, Nothing>>(std::move(done));
   std::map<NodeId, Replicas> byBroker;
   for (const auto& [replica, path] : logDirs)
     if (expectFrom(replica.brokerId, replica, *collector)) byBroker[replica.brokerId].insert(replica);
   for (auto& [broker, hosted] : byBroker) {
-    auto spec = specOf<AlterRequest>("altering replica log directories", Route::to(broker), options);
+    auto spec = specOf<AlterRequest>(router, "altering replica log directories", Route::to(broker), options);
     spec.build = [request = alterRequest(hosted, logDirs)](std::int16_t) -> Result<AlterRequest> { return request; };
     spec.done = [collector, node = broker, requested = std::move(hosted)](Result<AlterRequest::Response> response) {
       if (!response) {
@@ -147,7 +146,7 @@ void NetworkAdmin::alterReplicaLogDirs(std::map<TopicPartitionReplica, std::stri
           collector->fail({topic.topicName, result.partitionIndex, node}, result.errorCode);
       }
     };
-    RoutedCall<AlterRequest>::start(router_, std::move(spec));
+    RoutedCall<AlterRequest>::start(router, std::move(spec));
   }
 }
 

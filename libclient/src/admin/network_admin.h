@@ -4,34 +4,38 @@
 #include <klamm/detail/admin_backend.h>
 #include <klamm/detail/cancellation.h>
 
-#include <exception>
-#include <functional>
 #include <memory>
 #include <new>
 #include <string>
 #include <utility>
 
+#include "admin/acls.h"
 #include "admin/call.h"
+#include "admin/cluster.h"
+#include "admin/delete_records.h"
+#include "admin/describe_topics.h"
+#include "admin/features.h"
+#include "admin/group_offsets.h"
+#include "admin/groups.h"
+#include "admin/list_offsets.h"
+#include "admin/log_dirs.h"
+#include "admin/quorum.h"
+#include "admin/quotas.h"
+#include "admin/replicas.h"
+#include "admin/scram_users.h"
+#include "admin/share_offsets.h"
+#include "admin/topics.h"
+#include "admin/transactions.h"
 #include "base/process.h"
-#include "base/time_limit.h"
-#include "base/uuid.h"
 
 namespace klamm::admin {
 
-using detail::Nothing;
-using detail::Outcome;
-using detail::OutcomeCallback;
-using detail::Outcomes;
-using detail::OutcomesCallback;
-
-/// Each area has its file: topics.cc, describe_topics.cc, list_offsets.cc, delete_records.cc, cluster.cc, quorum.cc,
-/// features.cc, groups.cc, group_offsets.cc, share_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc, acls.cc,
-/// quotas.cc, scram_users.cc.
+/// Owns the client and the router, and passes each call to the function of the same name.
 /// Threading: see AdminBackend.
 class NetworkAdmin final : public detail::AdminBackend {
  public:
   NetworkAdmin(std::unique_ptr<client::Client> client, Duration defaultTimeout)
-      : client_(std::move(client)), router_(*client_), defaultTimeout_(defaultTimeout) {
+      : client_(std::move(client)), router_(*client_, defaultTimeout) {
     client_->onFailure([this](const Error& error) { router_.shutDown(error); });
   }
   ~NetworkAdmin() override { NetworkAdmin::close(); }
@@ -44,255 +48,224 @@ class NetworkAdmin final : public detail::AdminBackend {
   }
 
   void createTopics(std::vector<NewTopic> topics, const CreateOptions& options,
-                    OutcomesCallback<std::string, CreatedTopic> done) override;
-  void deleteTopics(std::vector<std::string> names, const DeleteTopicsOptions& options, TextOutcomes done) override;
-  void deleteTopicsById(std::vector<std::string> ids, const DeleteTopicsOptions& options, TextOutcomes done) override;
-  void listTopics(const ListTopicsOptions& options, OutcomeCallback<std::map<std::string, TopicListing>> done) override;
+                    OutcomesCallback<std::string, CreatedTopic> done) override {
+    admin::createTopics(router_, std::move(topics), options, std::move(done));
+  }
+  void deleteTopics(std::vector<std::string> names, const DeleteTopicsOptions& options, TextOutcomes done) override {
+    admin::deleteTopics(router_, std::move(names), options, std::move(done));
+  }
+  void deleteTopicsById(std::vector<std::string> ids, const DeleteTopicsOptions& options, TextOutcomes done) override {
+    admin::deleteTopicsById(router_, std::move(ids), options, std::move(done));
+  }
+  void listTopics(const ListTopicsOptions& options,
+                  OutcomeCallback<std::map<std::string, TopicListing>> done) override {
+    admin::listTopics(router_, options, std::move(done));
+  }
   void describeTopics(std::vector<std::string> names, const DescribeOptions& options,
-                      OutcomesCallback<std::string, TopicDescription> done) override;
+                      OutcomesCallback<std::string, TopicDescription> done) override {
+    admin::describeTopics(router_, std::move(names), options, std::move(done));
+  }
   void describeTopicsById(std::vector<std::string> ids, const DescribeOptions& options,
-                          OutcomesCallback<std::string, TopicDescription> done) override;
+                          OutcomesCallback<std::string, TopicDescription> done) override {
+    admin::describeTopicsById(router_, std::move(ids), options, std::move(done));
+  }
   void createPartitions(std::map<std::string, NewPartitions> topics, const CreateOptions& options,
-                        TextOutcomes done) override;
+                        TextOutcomes done) override {
+    admin::createPartitions(router_, std::move(topics), options, std::move(done));
+  }
   void listPartitionReassignments(std::optional<TopicPartitions> partitions, const AdminOptions& options,
-                                  OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) override;
+                                  OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) override {
+    admin::listPartitionReassignments(router_, std::move(partitions), options, std::move(done));
+  }
   void listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions& options,
-                   OutcomesCallback<TopicPartition, ListedOffset> done) override;
+                   OutcomesCallback<TopicPartition, ListedOffset> done) override {
+    admin::listOffsets(router_, std::move(partitions), options, std::move(done));
+  }
   void deleteRecords(std::map<TopicPartition, RecordsToDelete> partitions, const AdminOptions& options,
-                     OutcomesCallback<TopicPartition, DeletedRecords> done) override;
+                     OutcomesCallback<TopicPartition, DeletedRecords> done) override {
+    admin::deleteRecords(router_, std::move(partitions), options, std::move(done));
+  }
 
   void electLeaders(ElectionType type, std::optional<TopicPartitions> partitions, const AdminOptions& options,
-                    OutcomeCallback<std::map<TopicPartition, Error>> done) override;
+                    OutcomeCallback<std::map<TopicPartition, Error>> done) override {
+    admin::electLeaders(router_, type, std::move(partitions), options, std::move(done));
+  }
   void alterPartitionReassignments(std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments,
                                    const ReassignmentOptions& options,
-                                   OutcomesCallback<TopicPartition, Nothing> done) override;
+                                   OutcomesCallback<TopicPartition, Nothing> done) override {
+    admin::alterPartitionReassignments(router_, std::move(reassignments), options, std::move(done));
+  }
   void describeLogDirs(std::vector<std::int32_t> brokers, const AdminOptions& options,
-                       OutcomesCallback<std::int32_t, std::map<std::string, LogDirDescription>> done) override;
+                       OutcomesCallback<std::int32_t, std::map<std::string, LogDirDescription>> done) override {
+    admin::describeLogDirs(router_, std::move(brokers), options, std::move(done));
+  }
   void describeReplicaLogDirs(std::vector<TopicPartitionReplica> replicas, const AdminOptions& options,
-                              OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) override;
+                              OutcomesCallback<TopicPartitionReplica, ReplicaLogDirInfo> done) override {
+    admin::describeReplicaLogDirs(router_, std::move(replicas), options, std::move(done));
+  }
   void alterReplicaLogDirs(std::map<TopicPartitionReplica, std::string> logDirs, const AdminOptions& options,
-                           OutcomesCallback<TopicPartitionReplica, Nothing> done) override;
+                           OutcomesCallback<TopicPartitionReplica, Nothing> done) override {
+    admin::alterReplicaLogDirs(router_, std::move(logDirs), options, std::move(done));
+  }
 
   void listConfigResources(std::set<ConfigResource::Type> types, const AdminOptions& options,
-                           OutcomeCallback<std::vector<ConfigResource>> done) override;
+                           OutcomeCallback<std::vector<ConfigResource>> done) override {
+    admin::listConfigResources(router_, std::move(types), options, std::move(done));
+  }
   void incrementalAlterConfigs(std::map<ConfigResource, std::vector<AlterConfigOp>> changes,
-                               const AlterOptions& options, OutcomesCallback<ConfigResource, Nothing> done) override;
+                               const AlterOptions& options, OutcomesCallback<ConfigResource, Nothing> done) override {
+    admin::incrementalAlterConfigs(router_, std::move(changes), options, std::move(done));
+  }
   void describeConfigs(std::vector<ConfigResource> resources, const DescribeConfigsOptions& options,
-                       OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) override;
-  void describeCluster(const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) override;
-  void unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) override;
+                       OutcomesCallback<ConfigResource, std::vector<ConfigEntry>> done) override {
+    admin::describeConfigs(router_, std::move(resources), options, std::move(done));
+  }
+  void describeCluster(const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) override {
+    admin::describeCluster(router_, options, std::move(done));
+  }
+  void unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) override {
+    admin::unregisterBroker(router_, brokerId, options, std::move(done));
+  }
   void unregisterController(std::int32_t controllerId, const AdminOptions& options,
-                            OutcomeCallback<Nothing> done) override;
+                            OutcomeCallback<Nothing> done) override {
+    admin::unregisterController(router_, controllerId, options, std::move(done));
+  }
 
-  void describeMetadataQuorum(const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) override;
+  void describeMetadataQuorum(const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) override {
+    admin::describeMetadataQuorum(router_, options, std::move(done));
+  }
   void addRaftVoter(std::int32_t voterId, std::string voterDirectoryId, std::vector<RaftVoterEndpoint> endpoints,
-                    const RaftVoterOptions& options, OutcomeCallback<Nothing> done) override;
+                    const RaftVoterOptions& options, OutcomeCallback<Nothing> done) override {
+    admin::addRaftVoter(router_, voterId, std::move(voterDirectoryId), std::move(endpoints), options, std::move(done));
+  }
   void removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const RaftVoterOptions& options,
-                       OutcomeCallback<Nothing> done) override;
+                       OutcomeCallback<Nothing> done) override {
+    admin::removeRaftVoter(router_, voterId, std::move(voterDirectoryId), options, std::move(done));
+  }
 
-  void describeFeatures(const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) override;
+  void describeFeatures(const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) override {
+    admin::describeFeatures(router_, options, std::move(done));
+  }
   void updateFeatures(std::map<std::string, FeatureUpdate> updates, const AlterOptions& options,
-                      TextOutcomes done) override;
+                      TextOutcomes done) override {
+    admin::updateFeatures(router_, std::move(updates), options, std::move(done));
+  }
 
-  void listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) override;
+  void listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) override {
+    admin::listGroups(router_, options, std::move(done));
+  }
   void describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions& options,
-                              OutcomesCallback<std::string, ConsumerGroupDescription> done) override;
+                              OutcomesCallback<std::string, ConsumerGroupDescription> done) override {
+    admin::describeConsumerGroups(router_, std::move(groups), options, std::move(done));
+  }
   void describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
-                             OutcomesCallback<std::string, ClassicGroupDescription> done) override;
+                             OutcomesCallback<std::string, ClassicGroupDescription> done) override {
+    admin::describeClassicGroups(router_, std::move(groups), options, std::move(done));
+  }
   void removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
-                                      const RemoveMembersOptions& options, TextOutcomes done) override;
+                                      const RemoveMembersOptions& options, TextOutcomes done) override {
+    admin::removeMembersFromConsumerGroup(router_, std::move(group), std::move(instanceIds), options, std::move(done));
+  }
   void removeAllMembersFromConsumerGroup(std::string group, const RemoveMembersOptions& options,
-                                         OutcomeCallback<Nothing> done) override;
+                                         OutcomeCallback<Nothing> done) override {
+    admin::removeAllMembersFromConsumerGroup(router_, std::move(group), options, std::move(done));
+  }
   void listConsumerGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
                                 const ListGroupOffsetsOptions& options,
-                                OutcomesCallback<std::string, OffsetMap> done) override;
-  void deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override;
+                                OutcomesCallback<std::string, OffsetMap> done) override {
+    admin::listConsumerGroupOffsets(router_, std::move(groups), options, std::move(done));
+  }
+  void deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override {
+    admin::deleteConsumerGroups(router_, std::move(groups), options, std::move(done));
+  }
   void deleteConsumerGroupOffsets(std::string group, TopicPartitions partitions, const AdminOptions& options,
-                                  OutcomesCallback<TopicPartition, Nothing> done) override;
+                                  OutcomesCallback<TopicPartition, Nothing> done) override {
+    admin::deleteConsumerGroupOffsets(router_, std::move(group), std::move(partitions), options, std::move(done));
+  }
   void alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
-                                 OutcomesCallback<TopicPartition, Nothing> done) override;
+                                 OutcomesCallback<TopicPartition, Nothing> done) override {
+    admin::alterConsumerGroupOffsets(router_, std::move(group), std::move(offsets), options, std::move(done));
+  }
 
   void describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
-                           OutcomesCallback<std::string, ShareGroupDescription> done) override;
+                           OutcomesCallback<std::string, ShareGroupDescription> done) override {
+    admin::describeShareGroups(router_, std::move(groups), options, std::move(done));
+  }
   void listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
                              const DescribeOptions& options,
-                             OutcomesCallback<std::string, ShareGroupOffsets> done) override;
+                             OutcomesCallback<std::string, ShareGroupOffsets> done) override {
+    admin::listShareGroupOffsets(router_, std::move(groups), options, std::move(done));
+  }
   void alterShareGroupOffsets(std::string group, std::map<TopicPartition, std::int64_t> offsets,
-                              const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) override;
+                              const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) override {
+    admin::alterShareGroupOffsets(router_, std::move(group), std::move(offsets), options, std::move(done));
+  }
   void deleteShareGroupOffsets(std::string group, std::vector<std::string> topics, const AdminOptions& options,
-                               TextOutcomes done) override;
-  void deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override;
+                               TextOutcomes done) override {
+    admin::deleteShareGroupOffsets(router_, std::move(group), std::move(topics), options, std::move(done));
+  }
+  void deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override {
+    admin::deleteShareGroups(router_, std::move(groups), options, std::move(done));
+  }
 
   void listTransactions(TransactionFilter filter, const DescribeOptions& options,
-                        OutcomeCallback<std::vector<TransactionListing>> done) override;
+                        OutcomeCallback<std::vector<TransactionListing>> done) override {
+    admin::listTransactions(router_, std::move(filter), options, std::move(done));
+  }
   void describeTransactions(std::vector<std::string> ids, const DescribeOptions& options,
-                            OutcomesCallback<std::string, TransactionDescription> done) override;
+                            OutcomesCallback<std::string, TransactionDescription> done) override {
+    admin::describeTransactions(router_, std::move(ids), options, std::move(done));
+  }
   void describeProducers(TopicPartitions partitions, const DescribeNodeOptions& options,
-                         OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) override;
+                         OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) override {
+    admin::describeProducers(router_, std::move(partitions), options, std::move(done));
+  }
   void abortTransaction(AbortTransactionSpec transaction, const AdminOptions& options,
-                        OutcomeCallback<Nothing> done) override;
+                        OutcomeCallback<Nothing> done) override {
+    admin::abortTransaction(router_, std::move(transaction), options, std::move(done));
+  }
   void fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
-                      OutcomesCallback<std::string, FencedProducer> done) override;
+                      OutcomesCallback<std::string, FencedProducer> done) override {
+    admin::fenceProducers(router_, std::move(ids), options, std::move(done));
+  }
 
   void createAcls(std::vector<AclBinding> acls, const AdminOptions& options,
-                  OutcomesCallback<AclBinding, Nothing> done) override;
+                  OutcomesCallback<AclBinding, Nothing> done) override {
+    admin::createAcls(router_, std::move(acls), options, std::move(done));
+  }
   void describeAcls(AclBindingFilter filter, const AdminOptions& options,
-                    OutcomeCallback<std::vector<AclBinding>> done) override;
+                    OutcomeCallback<std::vector<AclBinding>> done) override {
+    admin::describeAcls(router_, std::move(filter), options, std::move(done));
+  }
   void deleteAcls(std::vector<AclBindingFilter> filters, const AdminOptions& options,
-                  OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) override;
+                  OutcomesCallback<AclBindingFilter, std::vector<AclBinding>> done) override {
+    admin::deleteAcls(router_, std::move(filters), options, std::move(done));
+  }
   void describeClientQuotas(ClientQuotaFilter filter, const AdminOptions& options,
-                            OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) override;
+                            OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) override {
+    admin::describeClientQuotas(router_, std::move(filter), options, std::move(done));
+  }
   void alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AlterOptions& options,
-                         OutcomesCallback<ClientQuotaEntity, Nothing> done) override;
+                         OutcomesCallback<ClientQuotaEntity, Nothing> done) override {
+    admin::alterClientQuotas(router_, std::move(alterations), options, std::move(done));
+  }
   void describeUserScramCredentials(
       std::vector<std::string> users, const AdminOptions& options,
-      OutcomeCallback<std::map<std::string, std::vector<ScramCredentialInfo>>> done) override;
+      OutcomeCallback<std::map<std::string, std::vector<ScramCredentialInfo>>> done) override {
+    admin::describeUserScramCredentials(router_, std::move(users), options, std::move(done));
+  }
   void alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations, const AdminOptions& options,
-                                 TextOutcomes done) override;
+                                 TextOutcomes done) override {
+    admin::alterUserScramCredentials(router_, std::move(alterations), options, std::move(done));
+  }
 
   [[nodiscard]] Metrics metrics() const override;
   void close() override;
 
  private:
-  /// Creates the first step of a call and starts its time limit. Later steps must reuse the deadline.
-  template <class Request>
-  [[nodiscard]] CallSpec<Request> specOf(std::string name, Route route, const auto& options) {
-    CallSpec<Request> spec;
-    spec.name = std::move(name);
-    spec.route = std::move(route);
-    spec.deadline = deadlineOf(options);
-    return spec;
-  }
-  [[nodiscard]] TimePoint deadlineOf(const auto& options) const {
-    const TimePoint now = client_->loop().now();
-    return options.timeout ? after(now, *options.timeout) : now + defaultTimeout_;
-  }
-
   const OwningProcess owningProcess_;
   std::unique_ptr<client::Client> client_;
   Router router_;
-  Duration defaultTimeout_;
 };
-
-/// Collects the results of several calls into one map. Calls back when the last reference is released.
-///
-///     auto gather = std::make_shared<ResultCollector<K, T>>(keys, done);   // each call holds `collector` and sets its keys
-///
-/// An expected key without an outcome gets UnknownServerError.
-/// Threading: one thread at a time.
-template <class Key, class T>
-class ResultCollector {
- public:
-  explicit ResultCollector(OutcomesCallback<Key, T> done) : done_(std::move(done)) {}
-  ~ResultCollector() {
-    if (std::uncaught_exceptions() > exceptions_) return;  // the results are incomplete
-    try {
-      Outcomes<Key, T> all;
-      for (auto& [key, outcome] : outcomes_) {
-        if (!outcome)
-          outcome = Outcome<T>{Error(ErrorCode::UnknownServerError, "missing from the broker's response"), {}};
-        all.emplace(key, *std::move(outcome));
-      }
-      done_(std::move(all));
-    } catch (const std::bad_alloc&) {  // dropping the callback fails the call
-    }
-  }
-  ResultCollector(const ResultCollector&) = delete;
-  ResultCollector& operator=(const ResultCollector&) = delete;
-
-  /// Returns false if the key is a duplicate.
-  bool expect(const Key& key) { return outcomes_.try_emplace(key).second; }
-  /// Expects the key of each entry, and removes the entries whose key is a duplicate. A broker would reject them or do
-  /// the work twice.
-  template <class Entry, class KeyOf = std::identity>
-  void expectDistinct(std::vector<Entry>& entries, KeyOf keyOf = {}) {
-    std::erase_if(entries, [&](const Entry& one) { return !expect(keyOf(one)); });
-  }
-  void set(const Key& key, T value) { outcomes_[key] = Outcome<T>{Error(), std::move(value)}; }
-  void fail(const Key& key, Error error) { outcomes_[key] = Outcome<T>{std::move(error), {}}; }
-  /// Fails a key whose retries have ended. As in Kafka's client, an earlier quota error explains a timeout.
-  void giveUp(const Key& key, const Error& error) {
-    const auto& earlier = outcomes_[key];
-    const bool isThrottled = earlier && earlier->error.code() == ErrorCode::ThrottlingQuotaExceeded;
-    if (!isThrottled || error.code() != ErrorCode::RequestTimedOut) fail(key, error);
-  }
-  /// Fails the keys that have no outcome yet.
-  void failRest(const Error& error) {
-    for (auto& [key, outcome] : outcomes_) {
-      if (!outcome) outcome = Outcome<T>{error, {}};
-    }
-  }
-
- private:
-  std::map<Key, std::optional<Outcome<T>>> outcomes_;
-  OutcomesCallback<Key, T> done_;
-  const int exceptions_ = std::uncaught_exceptions();
-};
-
-/// Fails every key without contacting a broker.
-template <class Key, class T>
-void refuseAll(const auto& keys, const char* problem, const OutcomesCallback<Key, T>& done) {
-  Outcomes<Key, T> outcomes;
-  for (const Key& key : keys) outcomes[key].error = {ErrorCode::IllegalArgument, problem};
-  done(std::move(outcomes));
-}
-
-inline constexpr const char* kNodeOrAddress = "set either nodeId or address";
-
-/// Fails and removes empty names without contacting a broker, as Kafka's client does.
-template <class Names, class NameOf, class T>
-void refuseEmptyNames(Names& names, NameOf nameOf, ResultCollector<std::string, T>& collector) {
-  const auto refused = std::erase_if(names, [&](const auto& one) { return nameOf(one).empty(); });
-  if (refused > 0)
-    collector.fail(
-        "", Error(ErrorCode::InvalidTopicException, "The given topic name '' cannot be represented in a request."));
-}
-
-/// Expects each topic id and returns the distinct valid ones. Fails the others without contacting a broker.
-template <class T>
-[[nodiscard]] std::vector<Uuid> expectTopicIds(std::vector<std::string> texts,
-                                               ResultCollector<std::string, T>& collector) {
-  collector.expectDistinct(texts);
-  std::vector<Uuid> ids;
-  for (const std::string& text : texts) {
-    const auto id = Uuid::parse(text);
-    if (!id)
-      collector.fail(text, id.error());
-    else if (id->isZero())
-      collector.fail(text, Error(ErrorCode::InvalidTopicException, "a topic id cannot be zero"));
-    else
-      ids.push_back(*id);
-  }
-  return ids;
-}
-
-/// Returns the entry of a request's list whose `field` is `name`. Checks only the last entry and appends a new one if
-/// that does not match, so pass the names in order.
-template <class Entry>
-Entry& entryFor(std::vector<Entry>& entries, std::string Entry::* field, const std::string& name) {
-  if (entries.empty() || entries.back().*field != name) entries.emplace_back().*field = name;
-  return entries.back();
-}
-
-/// Returns NotController if any result has that error.
-template <class Results>
-[[nodiscard]] Error wrongController(const Results& results) {
-  for (const auto& result : results)
-    if (result.errorCode == ErrorCode::NotController) return Error(result.errorCode);
-  return Error();
-}
-
-/// Builds an Error from a response's code and message.
-[[nodiscard]] inline Error errorOf(ErrorCode code, const std::optional<std::string>& message) {
-  return code == ErrorCode::None ? Error() : Error(code, message.value_or(""));
-}
-
-/// Like the overload above, but names the partition.
-[[nodiscard]] inline Error errorOf(ErrorCode code, const std::optional<std::string>& message,
-                                   const TopicPartition& partition) {
-  return code == ErrorCode::None ? Error() : client::errorAbout(errorOf(code, message), partition.toString());
-}
-
-[[nodiscard]] inline std::string idText(const Uuid& id) { return id.isZero() ? std::string() : id.toString(); }
 
 }  // namespace klamm::admin

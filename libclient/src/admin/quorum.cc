@@ -1,6 +1,6 @@
-// The metadata quorum, and the registrations of brokers and controllers.
+#include "admin/quorum.h"
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/55_describe_quorum.h"
 #include "protocol/64_unregister_broker.h"
 #include "protocol/80_add_raft_voter.h"
@@ -80,27 +80,28 @@ Error missedLeader(ErrorCode code, const client::ClientSettings& settings) {
 
 }  // namespace
 
-void NetworkAdmin::unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) {
+void unregisterBroker(Router& router, std::int32_t brokerId, const AdminOptions& options,
+                      OutcomeCallback<Nothing> done) {
   using Request = protocol::UnregisterBrokerRequest;
-  auto spec = specOf<Request>("unregistering a broker", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>(router, "unregistering a broker", Route::anyNode().orActiveController(), options);
   spec.build = [brokerId](std::int16_t) -> Result<Request> { return Request{brokerId}; };
   spec.retriableError = onlyTimeout<Request::Response>;
   spec.done = takeError<Request::Response>(std::move(done));
-  RoutedCall<Request>::start(router_, std::move(spec));
+  RoutedCall<Request>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::unregisterController(std::int32_t controllerId, const AdminOptions& options,
-                                        OutcomeCallback<Nothing> done) {
+void unregisterController(Router& router, std::int32_t controllerId, const AdminOptions& options,
+                          OutcomeCallback<Nothing> done) {
   using Request = protocol::UnregisterControllerRequest;
-  auto spec = specOf<Request>("unregistering a controller", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>(router, "unregistering a controller", Route::anyNode().orActiveController(), options);
   spec.build = [controllerId](std::int16_t) -> Result<Request> { return Request{controllerId}; };
   spec.retriableError = onlyTimeout<Request::Response>;
   spec.done = takeError<Request::Response>(std::move(done));
-  RoutedCall<Request>::start(router_, std::move(spec));
+  RoutedCall<Request>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::describeMetadataQuorum(const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) {
-  auto spec = specOf<DescribeQuorumRequest>("describing the metadata quorum",
+void describeMetadataQuorum(Router& router, const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) {
+  auto spec = specOf<DescribeQuorumRequest>(router, "describing the metadata quorum",
                                             Route::anyNode().orAddress(options.address).orActiveController(), options);
   // A broker holds this request while it has no controller, which must not delay the other calls to it.
   if (!options.address.empty()) spec.channel = client::Channel::Coordinator;
@@ -126,12 +127,12 @@ void NetworkAdmin::describeMetadataQuorum(const DescribeOptions& options, Outcom
     }
     done({Error(), quorumOf(*response)});
   };
-  RoutedCall<DescribeQuorumRequest>::start(router_, std::move(spec));
+  RoutedCall<DescribeQuorumRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,
-                                std::vector<RaftVoterEndpoint> endpoints, const RaftVoterOptions& options,
-                                OutcomeCallback<Nothing> done) {
+void addRaftVoter(Router& router, std::int32_t voterId, std::string voterDirectoryId,
+                  std::vector<RaftVoterEndpoint> endpoints, const RaftVoterOptions& options,
+                  OutcomeCallback<Nothing> done) {
   using Request = protocol::AddRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
   if (!directory) {
@@ -144,28 +145,32 @@ void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectory
   request.voterDirectoryId = *directory;
   for (auto& endpoint : endpoints)
     request.listeners.push_back({std::move(endpoint.listener), std::move(endpoint.host), endpoint.port});
-  auto spec = specOf<Request>("adding a voter", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>(router, "adding a voter", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<Request> { return request; };
-  spec.retriableError = [this](const auto& response) { return missedLeader(response.errorCode, client_->settings()); };
+  spec.retriableError = [&router](const auto& response) {
+    return missedLeader(response.errorCode, router.client().settings());
+  };
   spec.done = takeError<Request::Response>(std::move(done));
-  RoutedCall<Request>::start(router_, std::move(spec));
+  RoutedCall<Request>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirectoryId, const RaftVoterOptions& options,
-                                   OutcomeCallback<Nothing> done) {
+void removeRaftVoter(Router& router, std::int32_t voterId, std::string voterDirectoryId,
+                     const RaftVoterOptions& options, OutcomeCallback<Nothing> done) {
   using Request = protocol::RemoveRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
   if (!directory) {
     done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
     return;
   }
-  auto spec = specOf<Request>("removing a voter", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>(router, "removing a voter", Route::anyNode().orActiveController(), options);
   spec.build = [request = Request{options.clusterId, voterId, *directory}](std::int16_t) -> Result<Request> {
     return request;
   };
-  spec.retriableError = [this](const auto& response) { return missedLeader(response.errorCode, client_->settings()); };
+  spec.retriableError = [&router](const auto& response) {
+    return missedLeader(response.errorCode, router.client().settings());
+  };
   spec.done = takeError<Request::Response>(std::move(done));
-  RoutedCall<Request>::start(router_, std::move(spec));
+  RoutedCall<Request>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

@@ -1,6 +1,6 @@
-// Describes and changes the quotas of users, client ids and IP addresses (KIP-546).
+#include "admin/quotas.h"
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/48_describe_client_quotas.h"
 #include "protocol/49_alter_client_quotas.h"
 
@@ -21,13 +21,13 @@ ClientQuotaEntity quotaEntityOf(const Entry& entry) {
 
 }  // namespace
 
-void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOptions& options,
-                                        OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) {
+void describeClientQuotas(Router& router, ClientQuotaFilter filter, const AdminOptions& options,
+                          OutcomeCallback<std::map<ClientQuotaEntity, ClientQuotas>> done) {
   DescribeClientQuotasRequest request;
   request.strict = filter.strict;
   for (const ClientQuotaFilterComponent& component : filter.components)
     request.components.push_back({component.entityType, static_cast<std::int8_t>(component.match), component.name});
-  auto spec = specOf<DescribeClientQuotasRequest>("describing client quotas", Route::anyNode(), options);
+  auto spec = specOf<DescribeClientQuotasRequest>(router, "describing client quotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DescribeClientQuotasRequest> { return request; };
   spec.done = [done = std::move(done)](Result<DescribeClientQuotasResponse> response) {
     if (!response) {
@@ -49,11 +49,11 @@ void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOpt
     }
     done({Error(), std::move(entities)});
   };
-  RoutedCall<DescribeClientQuotasRequest>::start(router_, std::move(spec));
+  RoutedCall<DescribeClientQuotasRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterations, const AlterOptions& options,
-                                     OutcomesCallback<ClientQuotaEntity, Nothing> done) {
+void alterClientQuotas(Router& router, std::vector<ClientQuotaAlteration> alterations, const AlterOptions& options,
+                       OutcomesCallback<ClientQuotaEntity, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<ClientQuotaEntity, Nothing>>(std::move(done));
   if (alterations.empty()) return;
   AlterClientQuotasRequest request;
@@ -64,7 +64,7 @@ void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterati
     for (const auto& [type, name] : alteration.entity.entries) entry.entity.push_back({type, name});
     for (const auto& [key, value] : alteration.ops) entry.ops.push_back({key, value.value_or(0), !value});
   }
-  auto spec = specOf<AlterClientQuotasRequest>("altering client quotas", Route::anyNode(), options);
+  auto spec = specOf<AlterClientQuotasRequest>(router, "altering client quotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterClientQuotasRequest> { return request; };
   spec.done = [collector](Result<AlterClientQuotasResponse> response) {
     if (!response) {
@@ -74,7 +74,7 @@ void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterati
     for (const auto& entry : response->entries)
       collector->fail(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
   };
-  RoutedCall<AlterClientQuotasRequest>::start(router_, std::move(spec));
+  RoutedCall<AlterClientQuotasRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

@@ -1,8 +1,8 @@
-// Elects leaders and moves partitions between brokers.
+#include "admin/replicas.h"
 
 #include <set>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
@@ -47,8 +47,8 @@ void takeResults(ResultCollector<TopicPartition, Nothing>& collector, const Topi
 
 }  // namespace
 
-void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions> partitions,
-                                const AdminOptions& options, OutcomeCallback<std::map<TopicPartition, Error>> done) {
+void electLeaders(Router& router, ElectionType type, std::optional<TopicPartitions> partitions,
+                  const AdminOptions& options, OutcomeCallback<std::map<TopicPartition, Error>> done) {
   ElectRequest request;
   request.electionType = static_cast<std::int8_t>(type);
   request.topicPartitions.reset();
@@ -57,7 +57,7 @@ void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions
     for (const auto& [topic, index] : distinct(*partitions))
       entryFor(topics, &ElectRequest::TopicPartitions::topic, topic).partitions.push_back(index);
   }
-  auto spec = specOf<ElectRequest>("electing leaders", Route::controller(), options);
+  auto spec = specOf<ElectRequest>(router, "electing leaders", Route::controller(), options);
   if (type != ElectionType::Preferred) spec.minVersion = protocol::versions::elect_leaders_request::kElectionType.first;
   setRequest(spec, std::move(request));
   spec.done = [done = std::move(done)](Result<ElectRequest::Response> response) {
@@ -76,12 +76,12 @@ void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions
     }
     done({Error(), std::move(results)});
   };
-  RoutedCall<ElectRequest>::start(router_, std::move(spec));
+  RoutedCall<ElectRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::alterPartitionReassignments(
-    std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, const ReassignmentOptions& options,
-    OutcomesCallback<TopicPartition, Nothing> done) {
+void alterPartitionReassignments(Router& router,
+                                 std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments,
+                                 const ReassignmentOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   ReassignRequest request;
   request.allowReplicationFactorChange = options.allowReplicationFactorChange;
@@ -99,18 +99,18 @@ void NetworkAdmin::alterPartitionReassignments(
     if (target) entry.replicas = std::move(target->targetReplicas);
   }
   if (requested.empty()) return;
-  auto spec =
-      specOf<ReassignRequest>("altering partition reassignments", Route::controller().orActiveController(), options);
+  auto spec = specOf<ReassignRequest>(router, "altering partition reassignments",
+                                      Route::controller().orActiveController(), options);
   if (!options.allowReplicationFactorChange)
     spec.minVersion = protocol::versions::alter_partition_reassignments_request::kAllowReplicationFactorChange.first;
   setRequest(spec, std::move(request));
   spec.done = [collector = std::move(collector), requested = std::move(requested)](
                   Result<ReassignRequest::Response> response) { takeResults(*collector, requested, response); };
-  RoutedCall<ReassignRequest>::start(router_, std::move(spec));
+  RoutedCall<ReassignRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> partitions, const AdminOptions& options,
-                                              OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) {
+void listPartitionReassignments(Router& router, std::optional<TopicPartitions> partitions, const AdminOptions& options,
+                                OutcomeCallback<std::map<TopicPartition, PartitionReassignment>> done) {
   ListRequest request;
   if (partitions) {
     auto& topics = request.topics.emplace();
@@ -123,7 +123,8 @@ void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> par
           .partitionIndexes.push_back(partition.partition);
     }
   }
-  auto spec = specOf<ListRequest>("listing partition reassignments", Route::controller().orActiveController(), options);
+  auto spec =
+      specOf<ListRequest>(router, "listing partition reassignments", Route::controller().orActiveController(), options);
   setRequest(spec, std::move(request));
   spec.done = [done = std::move(done)](Result<ListRequest::Response> response) {
     if (!response) {
@@ -141,7 +142,7 @@ void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> par
     }
     done({Error(), std::move(found)});
   };
-  RoutedCall<ListRequest>::start(router_, std::move(spec));
+  RoutedCall<ListRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

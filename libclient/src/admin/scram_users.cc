@@ -1,8 +1,8 @@
-// Describes and changes the SCRAM credentials of users (KIP-554).
+#include "admin/scram_users.h"
 
 #include <algorithm>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/50_describe_user_scram_credentials.h"
 #include "protocol/51_alter_user_scram_credentials.h"
 #include "security/scram.h"
@@ -89,12 +89,13 @@ Outcome<UserCredentials> credentialsIn(const DescribeUserScramCredentialsRespons
 
 }  // namespace
 
-void NetworkAdmin::describeUserScramCredentials(std::vector<std::string> users, const AdminOptions& options,
-                                                OutcomeCallback<UserCredentials> done) {
+void describeUserScramCredentials(Router& router, std::vector<std::string> users, const AdminOptions& options,
+                                  OutcomeCallback<UserCredentials> done) {
   DescribeUserScramCredentialsRequest request;
   request.users.emplace();
   for (const std::string& user : std::set(users.begin(), users.end())) request.users->push_back({user});
-  auto spec = specOf<DescribeUserScramCredentialsRequest>("describing SCRAM credentials", Route::anyNode(), options);
+  auto spec =
+      specOf<DescribeUserScramCredentialsRequest>(router, "describing SCRAM credentials", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DescribeUserScramCredentialsRequest> {
     return request;
   };
@@ -105,15 +106,16 @@ void NetworkAdmin::describeUserScramCredentials(std::vector<std::string> users, 
     }
     done(credentialsIn(*response));
   };
-  RoutedCall<DescribeUserScramCredentialsRequest>::start(router_, std::move(spec));
+  RoutedCall<DescribeUserScramCredentialsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations,
-                                             const AdminOptions& options, TextOutcomes done) {
+void alterUserScramCredentials(Router& router, std::vector<UserScramCredentialAlteration> alterations,
+                               const AdminOptions& options, TextOutcomes done) {
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   AlterUserScramCredentialsRequest request = alterationRequest(alterations, *collector);
   if (request.deletions.empty() && request.upsertions.empty()) return;
-  auto spec = specOf<AlterUserScramCredentialsRequest>("altering SCRAM credentials", Route::controller(), options);
+  auto spec =
+      specOf<AlterUserScramCredentialsRequest>(router, "altering SCRAM credentials", Route::controller(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterUserScramCredentialsRequest> {
     return request;
   };
@@ -128,7 +130,7 @@ void NetworkAdmin::alterUserScramCredentials(std::vector<UserScramCredentialAlte
     for (const auto& result : response->results)
       collector->fail(result.user, errorOf(result.errorCode, result.errorMessage));
   };
-  RoutedCall<AlterUserScramCredentialsRequest>::start(router_, std::move(spec));
+  RoutedCall<AlterUserScramCredentialsRequest>::start(router, std::move(spec));
 }
 
 }  // namespace admin

@@ -1,8 +1,8 @@
-// The start offsets of share groups.
+#include "admin/share_offsets.h"
 
 #include <set>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/90_describe_share_group_offsets.h"
 #include "protocol/91_alter_share_group_offsets.h"
 #include "protocol/92_delete_share_group_offsets.h"
@@ -10,9 +10,9 @@
 namespace klamm::admin {
 namespace {
 
-using ShareOffsetsRequest = protocol::DescribeShareGroupOffsetsRequest;
-using AlterRequest = protocol::AlterShareGroupOffsetsRequest;
-using DeleteRequest = protocol::DeleteShareGroupOffsetsRequest;
+using DescribeShareRequest = protocol::DescribeShareGroupOffsetsRequest;
+using AlterShareRequest = protocol::AlterShareGroupOffsetsRequest;
+using DeleteShareRequest = protocol::DeleteShareGroupOffsetsRequest;
 
 /// Only the coordinator's own errors are retried, as in Java. After any other, the change may have been made in part.
 Error coordinatorError(ErrorCode code) {
@@ -21,21 +21,21 @@ Error coordinatorError(ErrorCode code) {
   return isRetried ? Error(code) : errorIfRebalancing(code);
 }
 
-ShareOffsetsRequest listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
-  ShareOffsetsRequest request;
+DescribeShareRequest listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
+  DescribeShareRequest request;
   auto& entry = request.groups.emplace_back();
   entry.groupId = group;
   entry.topics.reset();
   if (!partitions) return request;
   auto& topics = entry.topics.emplace();
   for (const TopicPartition& one : std::set(partitions->begin(), partitions->end())) {
-    entryFor(topics, &ShareOffsetsRequest::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
+    entryFor(topics, &DescribeShareRequest::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
         .partitions.push_back(one.partition);
   }
   return request;
 }
 
-ShareGroupOffsets offsetsOf(const ShareOffsetsRequest::Response::DescribeShareGroupOffsetsResponseGroup& group) {
+ShareGroupOffsets offsetsOf(const DescribeShareRequest::Response::DescribeShareGroupOffsetsResponseGroup& group) {
   ShareGroupOffsets offsets;
   for (const auto& topic : group.topics) {
     for (const auto& one : topic.partitions) {
@@ -53,21 +53,20 @@ ShareGroupOffsets offsetsOf(const ShareOffsetsRequest::Response::DescribeShareGr
 
 }  // namespace
 
-void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
-                                         const DescribeOptions& options,
-                                         OutcomesCallback<std::string, ShareGroupOffsets> done) {
+void listShareGroupOffsets(Router& router, std::map<std::string, std::optional<TopicPartitions>> groups,
+                           const DescribeOptions& options, OutcomesCallback<std::string, ShareGroupOffsets> done) {
   auto collector = std::make_shared<ResultCollector<std::string, ShareGroupOffsets>>(std::move(done));
   for (const auto& [group, partitions] : groups) collector->expect(group);
   for (const auto& [group, partitions] : groups) {
-    auto spec = specOf<ShareOffsetsRequest>("listing share group offsets",
-                                            Route::coordinatorOf(group).orAddress(options.address), options);
-    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ShareOffsetsRequest> {
+    auto spec = specOf<DescribeShareRequest>(router, "listing share group offsets",
+                                             Route::coordinatorOf(group).orAddress(options.address), options);
+    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<DescribeShareRequest> {
       return request;
     };
     spec.retriableError = [](const auto& response) {
       return response.groups.empty() ? Error() : coordinatorError(response.groups.front().errorCode);
     };
-    spec.done = [group = group, collector](Result<ShareOffsetsRequest::Response> response) {
+    spec.done = [group = group, collector](Result<DescribeShareRequest::Response> response) {
       if (!response) {
         collector->fail(group, response.error());
         return;
@@ -80,28 +79,29 @@ void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<Top
       }
       collector->set(group, offsetsOf(found));
     };
-    RoutedCall<ShareOffsetsRequest>::start(router_, std::move(spec));
+    RoutedCall<DescribeShareRequest>::start(router, std::move(spec));
   }
 }
 
-void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicPartition, std::int64_t> offsets,
-                                          const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
+void alterShareGroupOffsets(Router& router, std::string group, std::map<TopicPartition, std::int64_t> offsets,
+                            const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   if (offsets.empty()) return;
-  AlterRequest request;
+  AlterShareRequest request;
   request.groupId = group;
   for (const auto& [partition, offset] : offsets) {
     collector->expect(partition);
     auto& topic =
-        entryFor(request.topics, &AlterRequest::AlterShareGroupOffsetsRequestTopic::topicName, partition.topic);
+        entryFor(request.topics, &AlterShareRequest::AlterShareGroupOffsetsRequestTopic::topicName, partition.topic);
     auto& one = topic.partitions.emplace_back();
     one.partitionIndex = partition.partition;
     one.startOffset = offset;
   }
-  auto spec = specOf<AlterRequest>("altering share group offsets", Route::coordinatorOf(std::move(group)), options);
-  spec.build = [request](std::int16_t) -> Result<AlterRequest> { return request; };
+  auto spec = specOf<AlterShareRequest>(router, "altering share group offsets", Route::coordinatorOf(std::move(group)),
+                                        options);
+  spec.build = [request](std::int16_t) -> Result<AlterShareRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
-  spec.done = [collector](Result<AlterRequest::Response> response) {
+  spec.done = [collector](Result<AlterShareRequest::Response> response) {
     if (!response) {
       collector->failRest(response.error());
       return;
@@ -117,21 +117,22 @@ void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicParti
       }
     }
   };
-  RoutedCall<AlterRequest>::start(router_, std::move(spec));
+  RoutedCall<AlterShareRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::deleteShareGroupOffsets(std::string group, std::vector<std::string> topics,
-                                           const AdminOptions& options, TextOutcomes done) {
+void deleteShareGroupOffsets(Router& router, std::string group, std::vector<std::string> topics,
+                             const AdminOptions& options, TextOutcomes done) {
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;
   collector->expectDistinct(topics);
-  DeleteRequest request;
+  DeleteShareRequest request;
   request.groupId = group;
   for (const std::string& topic : topics) request.topics.emplace_back().topicName = topic;
-  auto spec = specOf<DeleteRequest>("deleting share group offsets", Route::coordinatorOf(std::move(group)), options);
-  spec.build = [request](std::int16_t) -> Result<DeleteRequest> { return request; };
+  auto spec = specOf<DeleteShareRequest>(router, "deleting share group offsets", Route::coordinatorOf(std::move(group)),
+                                         options);
+  spec.build = [request](std::int16_t) -> Result<DeleteShareRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
-  spec.done = [collector](Result<DeleteRequest::Response> response) {
+  spec.done = [collector](Result<DeleteShareRequest::Response> response) {
     if (!response) {
       collector->failRest(response.error());
       return;
@@ -143,7 +144,7 @@ void NetworkAdmin::deleteShareGroupOffsets(std::string group, std::vector<std::s
     for (const auto& topic : response->responses)
       collector->fail(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
   };
-  RoutedCall<DeleteRequest>::start(router_, std::move(spec));
+  RoutedCall<DeleteShareRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

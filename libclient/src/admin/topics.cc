@@ -1,9 +1,9 @@
-// Creates, deletes and lists topics, and adds partitions.
+#include "admin/topics.h"
 
 #include <algorithm>
 #include <functional>
 
-#include "admin/network_admin.h"
+#include "admin/call_helpers.h"
 #include "protocol/03_metadata.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
@@ -80,13 +80,13 @@ Error applyResults(Entries& requested, const Results& results, std::int32_t thro
 
 }  // namespace
 
-void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOptions& options,
-                                OutcomesCallback<std::string, CreatedTopic> done) {
+void createTopics(Router& router, std::vector<NewTopic> topics, const CreateOptions& options,
+                  OutcomesCallback<std::string, CreatedTopic> done) {
   auto collector = std::make_shared<ResultCollector<std::string, CreatedTopic>>(std::move(done));
   refuseEmptyNames(topics, nameOf, *collector);
   collector->expectDistinct(topics, nameOf);
   if (topics.empty()) return;
-  auto spec = specOf<CreateTopicsRequest>("creating topics", Route::controller(), options);
+  auto spec = specOf<CreateTopicsRequest>(router, "creating topics", Route::controller(), options);
   auto request = std::make_shared<CreateTopicsRequest>();
   request->validateOnly = options.validateOnly;
   for (const NewTopic& topic : topics) request->topics.push_back(creatable(topic));
@@ -116,15 +116,16 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOption
     if (response) return;
     for (const auto& topic : request->topics) collector->giveUp(topic.name, response.error());
   };
-  RoutedCall<CreateTopicsRequest>::start(router_, std::move(spec));
+  RoutedCall<CreateTopicsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopicsOptions& options, TextOutcomes done) {
+void deleteTopics(Router& router, std::vector<std::string> names, const DeleteTopicsOptions& options,
+                  TextOutcomes done) {
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   refuseEmptyNames(names, std::identity(), *collector);
   collector->expectDistinct(names);
   if (names.empty()) return;
-  auto spec = specOf<DeleteTopicsRequest>("deleting topics", Route::controller(), options);
+  auto spec = specOf<DeleteTopicsRequest>(router, "deleting topics", Route::controller(), options);
   auto left = std::make_shared<std::vector<std::string>>(std::move(names));
   spec.build = [left](std::int16_t version) -> Result<DeleteTopicsRequest> {
     DeleteTopicsRequest request;
@@ -147,16 +148,16 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopi
     if (response) return;
     for (const std::string& name : *left) collector->giveUp(name, response.error());
   };
-  RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
+  RoutedCall<DeleteTopicsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTopicsOptions& options,
-                                    TextOutcomes done) {
+void deleteTopicsById(Router& router, std::vector<std::string> ids, const DeleteTopicsOptions& options,
+                      TextOutcomes done) {
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   auto request = std::make_shared<DeleteTopicsRequest>();
   for (const Uuid& id : expectTopicIds(std::move(ids), *collector)) request->topics.emplace_back().topicId = id;
   if (request->topics.empty()) return;
-  auto spec = specOf<DeleteTopicsRequest>("deleting topics", Route::controller(), options);
+  auto spec = specOf<DeleteTopicsRequest>(router, "deleting topics", Route::controller(), options);
   spec.minVersion = protocol::versions::delete_topics_request::kTopics.first;
   spec.build = [request](std::int16_t) -> Result<DeleteTopicsRequest> { return *request; };
   spec.retriableError = [request, collector,
@@ -170,12 +171,13 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTo
     if (response) return;
     for (const auto& topic : request->topics) collector->giveUp(topic.topicId.toString(), response.error());
   };
-  RoutedCall<DeleteTopicsRequest>::start(router_, std::move(spec));
+  RoutedCall<DeleteTopicsRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::listTopics(const ListTopicsOptions& options,
-                              OutcomeCallback<std::map<std::string, TopicListing>> done) {
-  auto spec = specOf<protocol::MetadataRequest>("listing topics", Route::anyNode().orAddress(options.address), options);
+void listTopics(Router& router, const ListTopicsOptions& options,
+                OutcomeCallback<std::map<std::string, TopicListing>> done) {
+  auto spec =
+      specOf<protocol::MetadataRequest>(router, "listing topics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = protocol::versions::metadata_request::kTopicsNullable.first;  // null asks for all topics
   spec.build = [](std::int16_t version) -> Result<protocol::MetadataRequest> {
     protocol::MetadataRequest request;
@@ -196,14 +198,14 @@ void NetworkAdmin::listTopics(const ListTopicsOptions& options,
     }
     done({Error(), std::move(topics)});
   };
-  RoutedCall<protocol::MetadataRequest>::start(router_, std::move(spec));
+  RoutedCall<protocol::MetadataRequest>::start(router, std::move(spec));
 }
 
-void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics, const CreateOptions& options,
-                                    TextOutcomes done) {
+void createPartitions(Router& router, std::map<std::string, NewPartitions> topics, const CreateOptions& options,
+                      TextOutcomes done) {
   auto collector = std::make_shared<ResultCollector<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;
-  auto spec = specOf<CreatePartitionsRequest>("creating partitions", Route::controller(), options);
+  auto spec = specOf<CreatePartitionsRequest>(router, "creating partitions", Route::controller(), options);
   auto request = std::make_shared<CreatePartitionsRequest>();
   request->validateOnly = options.validateOnly;
   for (const auto& [name, wanted] : topics) {
@@ -229,7 +231,7 @@ void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics,
     if (response) return;
     for (const auto& topic : request->topics) collector->giveUp(topic.name, response.error());
   };
-  RoutedCall<CreatePartitionsRequest>::start(router_, std::move(spec));
+  RoutedCall<CreatePartitionsRequest>::start(router, std::move(spec));
 }
 
 }  // namespace klamm::admin

@@ -1,9 +1,9 @@
-// Inspecting and ending transactions.
+#include "admin/transactions.h"
 
 #include <algorithm>
 
+#include "admin/call_helpers.h"
 #include "admin/leader_call.h"
-#include "admin/network_admin.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/27_write_txn_markers.h"
 #include "protocol/61_describe_producers.h"
@@ -121,30 +121,30 @@ Error errorForId(ErrorCode code, const std::string& id) {
 
 }  // namespace
 
-void NetworkAdmin::listTransactions(TransactionFilter filter, const DescribeOptions& options,
-                                    OutcomeCallback<Listings> done) {
+void listTransactions(Router& router, TransactionFilter filter, const DescribeOptions& options,
+                      OutcomeCallback<Listings> done) {
   auto collector = std::make_shared<ResultCollector<NodeId, Listings>>([done = std::move(done)](const auto& byBroker) {
     done(byBroker.empty() ? Outcome<Listings>{Error(ErrorCode::BrokerNotAvailable)} : merge(byBroker));
   });
-  const TimePoint deadline = deadlineOf(options);
-  routeToAll(router_, "listing transactions", options.address, deadline,
-             [this, deadline, filter, collector](Result<std::map<NodeId, Route>> brokers) {
+  const TimePoint deadline = router.deadlineOf(options);
+  routeToAll(router, "listing transactions", options.address, deadline,
+             [&router, deadline, filter, collector](Result<std::map<NodeId, Route>> brokers) {
                if (!brokers) {
                  collector->fail(client::kAnyNode, brokers.error());
                  return;
                }
                for (const auto& [id, route] : *brokers) collector->expect(id);
-               for (const auto& [id, route] : *brokers) listOnBroker(router_, id, route, deadline, filter, collector);
+               for (const auto& [id, route] : *brokers) listOnBroker(router, id, route, deadline, filter, collector);
              });
 }
 
-void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const DescribeOptions& options,
-                                        OutcomesCallback<std::string, TransactionDescription> done) {
+void describeTransactions(Router& router, std::vector<std::string> ids, const DescribeOptions& options,
+                          OutcomesCallback<std::string, TransactionDescription> done) {
   auto collector = std::make_shared<ResultCollector<std::string, TransactionDescription>>(std::move(done));
   collector->expectDistinct(ids);
   for (const std::string& id : ids) {
     auto spec = specOf<DescribeTransactionsRequest>(
-        "describing transactions", Route::transactionCoordinatorOf(id).orAddress(options.address), options);
+        router, "describing transactions", Route::transactionCoordinatorOf(id).orAddress(options.address), options);
     spec.build = [id](std::int16_t) -> Result<DescribeTransactionsRequest> {
       DescribeTransactionsRequest request;
       request.transactionalIds = {id};
@@ -154,7 +154,7 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Desc
       const auto& states = response.transactionStates;
       return states.empty() ? Error() : errorIfRetriable(ApiKey::DescribeTransactions, states.front().errorCode);
     };
-    spec.done = [this, id, collector,
+    spec.done = [&router, id, collector,
                  isRouted = options.address.empty()](Result<protocol::DescribeTransactionsResponse> response) {
       if (!response) {
         collector->fail(id, response.error());
@@ -166,22 +166,22 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Desc
         collector->fail(id, errorForId(state.errorCode, id));
         return;
       }
-      const auto coordinator = client_->coordinators().known(client::CoordinatorType::Transaction, id);
+      const auto coordinator = router.client().coordinators().known(client::CoordinatorType::Transaction, id);
       collector->set(id, transactionOf(state, isRouted ? coordinator.value_or(-1) : -1));
     };
-    RoutedCall<DescribeTransactionsRequest>::start(router_, std::move(spec));
+    RoutedCall<DescribeTransactionsRequest>::start(router, std::move(spec));
   }
 }
 
-void NetworkAdmin::describeProducers(TopicPartitions partitions, const DescribeNodeOptions& options,
-                                     OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
+void describeProducers(Router& router, TopicPartitions partitions, const DescribeNodeOptions& options,
+                       OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
   if (options.nodeId && !options.address.empty()) {
     refuseAll(partitions, kNodeOrAddress, done);
     return;
   }
   using Call = LeaderCall<DescribeProducersRequest, std::vector<ProducerState>>;
   Call::Spec spec{.name = "describing producers",
-                  .deadline = deadlineOf(options),
+                  .deadline = router.deadlineOf(options),
                   .replica = options.nodeId,
                   .address = options.address};
   spec.partitions.insert(partitions.begin(), partitions.end());
@@ -192,14 +192,14 @@ void NetworkAdmin::describeProducers(TopicPartitions partitions, const DescribeN
     return request;
   };
   spec.read = producersOf;
-  Call::start(router_, std::move(spec), std::move(done));
+  Call::start(router, std::move(spec), std::move(done));
 }
 
-void NetworkAdmin::abortTransaction(AbortTransactionSpec transaction, const AdminOptions& options,
-                                    OutcomeCallback<Nothing> done) {
+void abortTransaction(Router& router, AbortTransactionSpec transaction, const AdminOptions& options,
+                      OutcomeCallback<Nothing> done) {
   using Call = LeaderCall<WriteTxnMarkersRequest, Nothing>;
   Call::Spec spec{
-      .name = "aborting a transaction", .deadline = deadlineOf(options), .partitions = {transaction.partition}};
+      .name = "aborting a transaction", .deadline = router.deadlineOf(options), .partitions = {transaction.partition}};
   spec.build = [transaction](const TopicPartitions&, client::CallOptions&) {
     WriteTxnMarkersRequest request;
     auto& marker = request.markers.emplace_back();
@@ -220,22 +220,23 @@ void NetworkAdmin::abortTransaction(AbortTransactionSpec transaction, const Admi
     }
     return outcomes;
   };
-  Call::start(router_, std::move(spec), [done = std::move(done)](auto outcomes) {
+  Call::start(router, std::move(spec), [done = std::move(done)](auto outcomes) {
     if (!outcomes.empty()) done(std::move(outcomes.begin()->second));  // empty only if start() throws
   });
 }
 
-void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptions& options,
-                                  OutcomesCallback<std::string, FencedProducer> done) {
+void fenceProducers(Router& router, std::vector<std::string> ids, const AdminOptions& options,
+                    OutcomesCallback<std::string, FencedProducer> done) {
   auto collector = std::make_shared<ResultCollector<std::string, FencedProducer>>(std::move(done));
   collector->expectDistinct(ids);
   // Send the request timeout as the transaction timeout, because the coordinator also uses it to limit its own log
   // write.
-  const auto requestTimeout = std::chrono::duration_cast<Millis>(client_->settings().requestTimeout);
+  const auto requestTimeout = std::chrono::duration_cast<Millis>(router.client().settings().requestTimeout);
   const auto timeoutMs = static_cast<std::int32_t>(
       std::max(std::min(options.timeout.value_or(requestTimeout), requestTimeout), Millis(1)).count());
   for (const std::string& id : ids) {
-    auto spec = specOf<InitProducerIdRequest>("fencing producers", Route::transactionCoordinatorOf(id), options);
+    auto spec =
+        specOf<InitProducerIdRequest>(router, "fencing producers", Route::transactionCoordinatorOf(id), options);
     spec.build = [id, timeoutMs](std::int16_t) -> Result<InitProducerIdRequest> {
       InitProducerIdRequest request;
       request.transactionalId = id;
@@ -256,7 +257,7 @@ void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptio
       }
       collector->set(id, {response->producerId, response->producerEpoch});
     };
-    RoutedCall<InitProducerIdRequest>::start(router_, std::move(spec));
+    RoutedCall<InitProducerIdRequest>::start(router, std::move(spec));
   }
 }
 
