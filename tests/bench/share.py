@@ -15,12 +15,12 @@ import machine
 from brokers import Brokers, Topic, VerificationError
 from program import Page, Parser, in_turns, progress
 from report import judged, number, spread, table
-from runner import STRINGS_KEYS, STRINGS_PRODUCER
+from runner import BACKLOG_KEYS, BACKLOG_PRODUCER
 
 RECORDS, SIZE, PARTITIONS = 12_000_000, 100, 6
 MILLIS, WARM_UP_MILLIS, BROKER_WARM_UP_MILLIS = 3000, {cases.OURS: 500, cases.JAVA: 8000}, 15_000
 KAFKA_HEARTBEAT = {"share.heartbeat.interval.ms": 5000}  # its default, which the tests' broker lowers
-BATCH_SIZES = {"16 KiB": STRINGS_PRODUCER["batch.size"], "1 MB": 1_000_000}
+BATCH_SIZES = {"16 KiB": BACKLOG_PRODUCER["batch.size"], "1 MB": 1_000_000}
 MODES = {"not set": {}, "`batch_optimized`": {"share.acquire.mode": "batch_optimized"}}
 COLUMNS = {"rate": "records/s", "cpu_ns": "client CPU per record (ns)", "broker_ns": "broker CPU per record (ns)"}
 
@@ -32,8 +32,8 @@ class Backlog:
         self.broker, self.ours, self.scale = topic.broker, ours, 1 / 50 if quick else 1
         self.count, self.batches = round(RECORDS * self.scale), batches
         self.options = {"bootstrap": self.broker.bootstrap, "topic": topic.name, "count": self.count, "size": SIZE}
-        producer = STRINGS_PRODUCER | {"batch.size": BATCH_SIZES[batches]}
-        run(*ours.command("fill"), *clients.words(self.options | {"keys": STRINGS_KEYS}, producer))
+        producer = BACKLOG_PRODUCER | {"batch.size": BATCH_SIZES[batches]}
+        run(*ours.command("fill"), *clients.words(self.options | {"keys": BACKLOG_KEYS}, producer))
         topic.expect(self.count)
 
     def new_group(self, settings=None):
