@@ -68,7 +68,7 @@ class Producer {
   /// Starts the I/O thread. Connects on first use. Throws ConfigException if the configuration is invalid.
   explicit Producer(const Config& config);
   Producer(const Config& config, ProducerOptions<K, V> options);
-  /// Uses the given backend, e.g. a mock in tests.
+  /// For internal use only. To test your code, use the embedded broker.
   explicit Producer(std::unique_ptr<detail::ProducerBackend> backend, ProducerOptions<K, V> options = {});
   /// Closes the producer, blocking for up to delivery.timeout.ms. Inside a callback it does not block, and queued
   /// records are still delivered.
@@ -192,16 +192,18 @@ class Producer {
   static constexpr bool kIsBuiltIn = detail::BuiltInSerializable<K> && !detail::HasEncoder<K> &&
                                      detail::BuiltInSerializable<V> && !detail::HasEncoder<V>;
 
-  [[gnu::always_inline]] inline void submit(Mode mode, const Record& record, SendCallback&& callback,
-                                            detail::SendState* future = nullptr);
-  [[gnu::always_inline]] inline void enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
-                                             std::optional<BytesView> value, std::span<const Header> headers,
-                                             SendCallback&& callback, detail::SendState* future);
-  [[gnu::noinline]] void serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
-                                          detail::SendState* future);
+  // These return an error if the backend refuses the record, whose callback then never runs.
+  [[gnu::always_inline]] inline Error submit(Mode mode, const Record& record, SendCallback&& callback,
+                                             detail::SendState* future = nullptr);
+  [[gnu::always_inline]] inline Error enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
+                                              std::optional<BytesView> value, std::span<const Header> headers,
+                                              SendCallback&& callback, detail::SendState* future);
+  [[gnu::noinline]] Error serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
+                                           detail::SendState* future);
   /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
   template <class Next>
-  void intercept(const Record& record, SendCallback&& callback, Next next);
+  Error intercept(const Record& record, SendCallback&& callback, Next next);
+
   template <class ConsumedKey, class ConsumedValue>
   void forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
                     SendCallback&& callback, detail::SendState* future);
@@ -250,30 +252,31 @@ Producer<K, V>& Producer<K, V>::operator=(Producer&& other) noexcept {
 
 template <class K, class V>
 inline void Producer<K, V>::send(const Record& record, SendCallback callback) {
-  submit(Mode::Block, record, std::move(callback));
+  if (Error error = submit(Mode::Block, record, std::move(callback))) [[unlikely]]
+    throwError(std::move(error));
 }
 
 template <class K, class V>
-inline void Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback,
-                                   detail::SendState* future) {
+inline Error Producer<K, V>::submit(Mode mode, const Record& record, SendCallback&& callback,
+                                    detail::SendState* future) {
   if constexpr (kIsBuiltIn) {
     if (!interceptors_ && !options_.keySerializer && !options_.valueSerializer) [[likely]] {
-      detail::NumberBytes keyRoom;
-      detail::NumberBytes valueRoom;
+      detail::NumberBytes keyBuffer;
+      detail::NumberBytes valueBuffer;
       return enqueue(mode, record,
-                     record.key ? std::optional(detail::builtInBytes(*record.key, keyRoom)) : std::nullopt,
-                     record.value ? std::optional(detail::builtInBytes(*record.value, valueRoom)) : std::nullopt,
+                     record.key ? std::optional(detail::builtInBytes(*record.key, keyBuffer)) : std::nullopt,
+                     record.value ? std::optional(detail::builtInBytes(*record.value, valueBuffer)) : std::nullopt,
                      {record.headers.data(), record.headers.size()}, std::move(callback), future);
     }
   }
-  serializeAndSend(mode, record, std::move(callback), future);
+  return serializeAndSend(mode, record, std::move(callback), future);
 }
 
 template <class K, class V>
 SendFuture Producer<K, V>::send(const Record& record) {
   SendFuture future;
   SendCallback callback = future.start();
-  submit(Mode::Block, record, std::move(callback), &future.state());
+  throwIfError(submit(Mode::Block, record, std::move(callback), &future.state()));
   return future;
 }
 
@@ -290,11 +293,11 @@ void Producer<K, V>::forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValu
                                   SendCallback&& callback, detail::SendState* future) {
   if (record.source.value == nullptr)
     throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
-  intercept({.topic = topic, .headers = record.headers}, std::move(callback),
-            [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
-              enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done),
-                      future);
-            });
+  const auto sendBytes = [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
+    return enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done),
+                   future);
+  };
+  throwIfError(intercept({.topic = topic, .headers = record.headers}, std::move(callback), sendBytes));
 }
 
 template <class K, class V>
@@ -335,9 +338,9 @@ void Producer<K, V>::close(Millis timeout) {
 }
 
 template <class K, class V>
-inline void Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
-                                    std::optional<BytesView> value, std::span<const Header> headers,
-                                    SendCallback&& callback, detail::SendState* future) {
+inline Error Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
+                                     std::optional<BytesView> value, std::span<const Header> headers,
+                                     SendCallback&& callback, detail::SendState* future) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
   detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers, .future = future};
@@ -345,35 +348,34 @@ inline void Producer<K, V>::enqueue(Mode mode, const Record& record, std::option
   if (record.timestamp) bytes.timestamp = *record.timestamp;
   if (key) bytes.key = *key;
   if (value) bytes.value = *value;
-  if (Error error = future != nullptr ? backend_->sendForFuture(bytes, std::move(callback))
-                                      : detail::sendAs(mode, *backend_, bytes, std::move(callback))) [[unlikely]]
-    throwError(std::move(error));
+  if (future != nullptr) return backend_->sendForFuture(bytes, std::move(callback));
+  return detail::sendAs(mode, *backend_, bytes, std::move(callback));
 }
 
 template <class K, class V>
-void Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
-                                      detail::SendState* future) {
-  intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
+Error Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
+                                       detail::SendState* future) {
+  return intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
     detail::ScratchBytes scratch;
     const auto key = detail::serialize(options_.keySerializer.get(), {record.topic, SerializationRole::Key, headers},
                                        record.key, scratch.key());
     const auto value =
         detail::serialize(options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers},
                           record.value, scratch.value());
-    enqueue(mode, record, key, value, headers, std::move(done), future);
+    return enqueue(mode, record, key, value, headers, std::move(done), future);
   });
 }
 
 template <class K, class V>
 template <class Next>
-void Producer<K, V>::intercept(const Record& record, SendCallback&& callback, Next next) {
+Error Producer<K, V>::intercept(const Record& record, SendCallback&& callback, Next next) {
   if constexpr (std::is_move_constructible_v<Record>) {
     if (interceptors_) return interceptors_->send(record, std::move(callback), next);
   } else {
     if (interceptors_) throwError({ErrorCode::InvalidClientConfig, "interceptors need movable key and value types"});
   }
   HeaderList headers(std::span<const Header>(record.headers.data(), record.headers.size()));
-  next(record, headers, std::move(callback));
+  return next(record, headers, std::move(callback));
 }
 
 template <class K, class V>
@@ -417,17 +419,14 @@ void Producer<K, V>::abortTransaction() {
 
 template <class K, class V>
 Error Producer<K, V>::trySend(const Record& record, SendCallback callback) {
-  try {
-    submit(Mode::Refuse, record, std::move(callback));
-    return {};
-  } catch (const WouldBlockException& refused) {
-    return refused.error();
-  }
+  Error error = submit(Mode::Refuse, record, std::move(callback));
+  if (error && error.code() != ErrorCode::WouldBlock) throwError(std::move(error));
+  return error;
 }
 
 template <class K, class V>
 void Producer<K, V>::sendOrQueue(const Record& record, SendCallback callback) {
-  submit(Mode::Queue, record, std::move(callback));
+  throwIfError(submit(Mode::Queue, record, std::move(callback)));
 }
 
 template <class K, class V>

@@ -155,6 +155,21 @@ TEST_F(Interceptors, ARecordThatIsNeverQueuedIsAcknowledgedOnce) {
   EXPECT_EQ(a->lastError, ErrorCode::MessageTooLarge);
 }
 
+TEST_F(Interceptors, ARecordThatTrySendRefusesIsAcknowledgedOnceWithWouldBlock) {
+  TextProducer producer(config(), {.interceptors = {a}});
+  const auto callback = [&](const auto&, const auto&) { trace.add("callback"); };
+  // A new producer has no metadata.
+  EXPECT_EQ(producer.trySend({.topic = topic, .partition = 1, .value = "v"}, callback).code(), ErrorCode::WouldBlock);
+  EXPECT_THAT(trace.take(), ElementsAre("a send v", "a ack 1@-1 <a>"));
+  EXPECT_EQ(a->lastError, ErrorCode::WouldBlock);
+
+  EXPECT_THROW((void)producer.trySend({.topic = topic, .timestamp = -5, .value = "v"}, callback),
+               IllegalArgumentException);
+  EXPECT_EQ(a->lastError, ErrorCode::IllegalArgument);
+  producer.close();
+  EXPECT_THAT(trace.take(), ElementsAre("a send v", "a ack -1@-1 <a>", "a close"));
+}
+
 TEST_F(Interceptors, ClosingInsideACallbackWaitsForTheLastAcknowledgement) {
   TextProducer producer(config({{"linger.ms", "60000"}}), {.interceptors = {a}});
   producer.send({.topic = topic, .partition = 0, .value = "1"}, [&](const auto&, const auto&) { producer.close(); });

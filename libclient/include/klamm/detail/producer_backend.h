@@ -1,5 +1,5 @@
 #pragma once
-// The producer without templates or exceptions. Producer<K, V>, the C API and mocks build on it.
+// The producer without templates or exceptions. Producer<K, V> and the C API build on it.
 
 #include <klamm/bytes.h>
 #include <klamm/config.h>
@@ -7,6 +7,7 @@
 #include <klamm/detail/inline_function.h>
 #include <klamm/detail/not_implemented.h>
 #include <klamm/error.h>
+#include <klamm/exceptions.h>
 #include <klamm/headers.h>
 #include <klamm/metadata.h>
 #include <klamm/metrics.h>
@@ -74,7 +75,7 @@ struct BytesRecord {
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 // NOLINTBEGIN(misc-unused-parameters, performance-unnecessary-value-param)
 
-/// See Producer for the methods. A method that a mock does not override fails with IllegalState, except close().
+/// See Producer for the methods. A method that is not overridden fails with IllegalState, except close().
 /// Threading: thread-safe.
 class KLAMM_EXPORT ProducerBackend {
  public:
@@ -84,7 +85,7 @@ class KLAMM_EXPORT ProducerBackend {
   [[nodiscard]] virtual Error send(const BytesRecord& record, SendCallback&& callback) {
     return notImplemented("send");
   }
-  /// Like send(), and tells the record's future which batch to hurry and where to log.
+  /// Like send(), and tells the record's future which batch to wait for and where to log.
   [[nodiscard]] virtual Error sendForFuture(const BytesRecord& record, SendCallback&& callback) {
     return send(record, std::move(callback));
   }
@@ -160,7 +161,7 @@ struct SendAccess {
   template <class TypedProducer>
   static void sendWhenRoom(TypedProducer& producer, const typename TypedProducer::Record& record,
                            SendCallback callback) {
-    producer.submit(SendMode::WaitForRoom, record, std::move(callback));
+    throwIfError(producer.submit(SendMode::WaitForRoom, record, std::move(callback)));
   }
 };
 

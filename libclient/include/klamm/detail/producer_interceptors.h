@@ -32,9 +32,9 @@ class ProducerInterceptors {
   ProducerInterceptors(std::vector<std::shared_ptr<Interceptor>> interceptors, const Config& config);
 
   /// Passes the record through onSend(), then calls enqueue(record, headers, callback), which may add headers. Reports
-  /// the result to onAcknowledgement() exactly once.
+  /// the result to onAcknowledgement() exactly once, also if `enqueue` throws or returns an error. Returns that error.
   template <class Enqueue>
-  void send(const Record& original, SendCallback callback, Enqueue enqueue) const;
+  Error send(const Record& original, SendCallback callback, Enqueue enqueue) const;
 
   /// Closes the interceptors as soon as no record is pending.
   void close() noexcept;
@@ -73,7 +73,7 @@ ProducerInterceptors<K, V>::ProducerInterceptors(std::vector<std::shared_ptr<Int
 
 template <class K, class V>
 template <class Enqueue>
-void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callback, Enqueue enqueue) const {
+Error ProducerInterceptors<K, V>::send(const Record& original, SendCallback callback, Enqueue enqueue) const {
   const CancellationGuard noCancel;
   const std::shared_ptr<const Chain> chain = chain_.lock();
   if (!chain) {  // the closed producer rejects it
@@ -91,17 +91,22 @@ void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callb
     if (auto changed = interceptor.onSend(*record, storage)) record = &versions.emplace_front(std::move(*changed));
   });
   delivery->whenAcknowledged = std::move(storage.callbacks_);
+  const auto reportRefusal = [&](const Error& error) {
+    delivery->acknowledge({.topic = std::string_view(record->topic), .partition = record->partition.value_or(-1)},
+                          error);
+  };
   try {
     delivery->headers = record->headers;
-    enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
+    Error refusal = enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
       if (error && !delivery->callback)
         logUnobservedFailure(delivery->chain->logging(), sent.topic, error, delivery->chain->loggedUnobserved);
       delivery->acknowledge(sent, error);
       if (delivery->callback) delivery->callback(sent, error);
     });
+    if (refusal) reportRefusal(refusal);
+    return refusal;
   } catch (...) {
-    delivery->acknowledge({.topic = std::string_view(record->topic), .partition = record->partition.value_or(-1)},
-                          currentExceptionAsError());
+    reportRefusal(currentExceptionAsError());
     throw;
   }
 }
@@ -114,14 +119,15 @@ void ProducerInterceptors<K, V>::close() noexcept {
 template <class K, class V>
 void ProducerInterceptors<K, V>::Delivery::acknowledge(const RecordMetadata& sent, const Error& error) noexcept {
   if (!chain) return;  // the callback already ran inside send() and threw
-  for (const auto& one : std::exchange(whenAcknowledged, {})) {
+  for (const auto& listener : std::exchange(whenAcknowledged, {})) {
     try {
-      one(sent, error);
+      listener(sent, error);
     } catch (...) {
       logInterceptorException(chain->logging(), "whenAcknowledged");
     }
   }
-  chain->forEach("onAcknowledgement", [&](Interceptor& one) { one.onAcknowledgement(sent, error, headers); });
+  chain->forEach("onAcknowledgement",
+                 [&](Interceptor& interceptor) { interceptor.onAcknowledgement(sent, error, headers); });
   chain.reset();
 }
 
