@@ -67,7 +67,7 @@ class KLAMM_EXPORT Admin {
   /// invalid.
   explicit Admin(const Config& config);
 
-  /// Uses the given backend, e.g. a mock in tests.
+  /// For internal use only. To test your code, use the embedded broker.
   explicit Admin(std::unique_ptr<detail::AdminBackend> backend);
 
   /// Calls close().

@@ -72,7 +72,7 @@ class Consumer {
   explicit Consumer(const Config& config);
   Consumer(const Config& config, ConsumerOptions<K, V> options);
 
-  /// Uses the given backend, e.g. a mock in tests.
+  /// For internal use only. To test your code, use the embedded broker.
   explicit Consumer(std::unique_ptr<detail::ConsumerBackend> backend, ConsumerOptions<K, V> options = {});
   Consumer(Consumer&&) noexcept = default;
   /// Closes this consumer as the destructor does, then takes over `other`.

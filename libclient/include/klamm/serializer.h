@@ -165,8 +165,8 @@ template <BuiltInSerializable T>
       bits = value ? 1 : 0;
     else
       bits = std::bit_cast<Unsigned>(value);
-    for (std::size_t i = sizeof(T); i-- > 0;) {
-      room[i] = static_cast<std::byte>(bits & 0xFF);
+    for (std::size_t i = sizeof(T); i > 0; --i) {
+      room[i - 1] = static_cast<std::byte>(bits & 0xFF);
       if constexpr (sizeof(T) > 1) bits = static_cast<Unsigned>(bits >> 8);
     }
     return {room.data(), sizeof(T)};

@@ -58,7 +58,7 @@ class ShareConsumer {
   /// Creates a consumer without waiting for a broker. Throws InvalidGroupIdException without a group.id. Throws
   /// ConfigException if the configuration is invalid or has a key for consumer groups, such as auto.offset.reset.
   explicit ShareConsumer(const Config& config, ShareConsumerOptions<K, V> options = {});
-  /// Uses the given backend, e.g. a mock in tests.
+  /// For internal use only. To test your code, use the embedded broker.
   explicit ShareConsumer(std::unique_ptr<detail::ShareConsumerBackend> backend,
                          ShareConsumerOptions<K, V> options = {});
   ShareConsumer(ShareConsumer&&) noexcept = default;

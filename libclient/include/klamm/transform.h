@@ -114,7 +114,8 @@ class TransformLoop {
       passBadRecord(consumer, producer, bad);
       return;
     } catch (const RegistryUnavailableException&) {
-      if (++failures_ >= options_.maxAttempts) throw;
+      ++failures_;
+      if (failures_ >= options_.maxAttempts) throw;
       backOff();
     }
     process(consumer, producer, std::as_const(records), transform);
@@ -127,9 +128,9 @@ class TransformLoop {
     };
     const auto rewind = [&] {
       const auto assigned = consumer.assignment();  // `transform` may have changed it
-      for (const PartitionRun& one : records.data_.partitions) {
-        const bool isAssigned = std::find(assigned.begin(), assigned.end(), *one.partition) != assigned.end();
-        if (isAssigned && one.next.offset > one.from) consumer.seek(*one.partition, one.from);
+      for (const PartitionRun& progress : records.data_.partitions) {
+        const bool isAssigned = std::find(assigned.begin(), assigned.end(), *progress.partition) != assigned.end();
+        if (isAssigned && progress.next.offset > progress.from) consumer.seek(*progress.partition, progress.from);
       }
     };
     try {
@@ -139,8 +140,8 @@ class TransformLoop {
       throw;
     }
     if (records.data_.partitions.empty()) return;
-    if (transact(consumer, producer, [&] { return records.nextOffsets(); }, work, rewind) && options_.onCommit)
-      options_.onCommit(records.count());
+    const bool isCommitted = transact(consumer, producer, [&] { return records.nextOffsets(); }, work, rewind);
+    if (isCommitted && options_.onCommit) options_.onCommit(records.count());
   }
 
   /// Leaves out partitions with `polled` records. Those were read before the reset, so their offsets must come first.
@@ -148,9 +149,10 @@ class TransformLoop {
   void commitResets(Consumer& consumer, Producer& producer, const FetchedRecords& polled) {
     OffsetMap resets;
     if (backend_.heldResets(resets)) return;  // the next poll reports the error
-    for (const PartitionRun& one : polled.partitions) resets.erase(*one.partition);
-    if (!resets.empty() && transact(consumer, producer, [&] { return resets; }, [] {}, [] {}))
-      throwIfError(backend_.releaseResets(resets));
+    for (const PartitionRun& progress : polled.partitions) resets.erase(*progress.partition);
+    if (resets.empty()) return;
+    const bool isCommitted = transact(consumer, producer, [&] { return resets; }, /*work=*/[] {}, /*rewind=*/[] {});
+    if (isCommitted) throwIfError(backend_.releaseResets(resets));
   }
 
   template <class Consumer, class Producer>
@@ -184,7 +186,10 @@ class TransformLoop {
       if (error.abortable() || (isOpen && !error.fatal())) abort();
       if (!error.abortable() && error.code() != ErrorCode::RegistryUnavailable) throw;
       if (options_.onAbort) options_.onAbort(error);
-      if (!mayBeRebalance(error, begun) && ++failures_ >= options_.maxAttempts) throw;
+      if (!mayBeRebalance(error, begun)) {
+        ++failures_;
+        if (failures_ >= options_.maxAttempts) throw;
+      }
     } catch (...) {
       rewind();
       if (isOpen) abort();
@@ -206,7 +211,8 @@ class TransformLoop {
   void repeatOnTimeout(Call call) const {
     for (int attempt = 1;; ++attempt) {
       try {
-        return call();
+        call();
+        return;
       } catch (const TimeoutException&) {
         if (attempt >= options_.maxAttempts || options_.stop.stop_requested()) throw;
       }

@@ -1,5 +1,5 @@
 #pragma once
-// The admin client without exceptions or futures. Admin, the C API and mocks build on it.
+// The admin client without exceptions or futures. Admin and the C API build on it.
 
 #include <klamm/admin_types.h>
 #include <klamm/config.h>
@@ -34,7 +34,7 @@ template <class Key, class T>
 using OutcomesCallback = std::function<void(Outcomes<Key, T>)>;
 
 /// See Admin for the methods. Each callback runs exactly once, normally on the I/O thread. It runs inside the call if
-/// the backend is closed or the request is empty. A method that a mock does not override fails with IllegalState.
+/// the backend is closed or the request is empty. A method that is not overridden fails with IllegalState.
 /// Threading: thread-safe.
 class KLAMM_EXPORT AdminBackend {
  public:

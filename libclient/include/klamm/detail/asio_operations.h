@@ -239,7 +239,11 @@ class ReadyLoop {
 
   template <class Self>
   void operator()(Self& self, IoErrorCode waited = {}) {
-    if (!std::exchange(started_, true)) return start(self);
+    if (!started_) {
+      started_ = true;
+      start(self);
+      return;
+    }
     std::tuple<Results...> results;
     bool isDone = true;
     if (self.get_cancellation_state().cancelled() != io::cancellation_type::none) error_ = abortedException();
@@ -255,7 +259,10 @@ class ReadyLoop {
     // A listener may have cancelled the operation during the step.
     if (!isDone && self.get_cancellation_state().cancelled() != io::cancellation_type::none)
       error_ = abortedException();
-    if (!isDone && !error_) return watch_->async_wait(io::posix::stream_descriptor::wait_read, std::move(self));
+    if (!isDone && !error_) {
+      watch_->async_wait(io::posix::stream_descriptor::wait_read, std::move(self));
+      return;
+    }
     if (watch_) {
       const CancellationGuard noCancel;  // for close()
       watch_.reset();

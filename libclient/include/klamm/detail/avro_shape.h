@@ -157,12 +157,18 @@ void describeAvroVariant(AvroShape& shape, std::index_sequence<Index...>) {
   shape.content = [](const void* self) {
     const T* value = static_cast<const T*>(self);
     const void* held = nullptr;
-    ((held = value->index() == Index ? std::get_if<Index>(value) : held), ...);
+    const auto get = [&]<std::size_t Alternative>(std::index_sequence<Alternative>) {
+      if (value->index() == Alternative) held = std::get_if<Alternative>(value);
+    };
+    (get(std::index_sequence<Index>()), ...);
     return AvroShape::Content{held, value->index()};
   };
   shape.prepare = [](void* self, std::size_t index) {
     void* held = nullptr;
-    ((held = index == Index ? &static_cast<T*>(self)->template emplace<Index>() : held), ...);
+    const auto create = [&]<std::size_t Alternative>(std::index_sequence<Alternative>) {
+      if (index == Alternative) held = &static_cast<T*>(self)->template emplace<Alternative>();
+    };
+    (create(std::index_sequence<Index>()), ...);
     return held;
   };
 }

@@ -1,5 +1,5 @@
 #pragma once
-// The consumer without templates or exceptions. Consumer, the C API and mocks build on it.
+// The consumer without templates or exceptions. Consumer and the C API build on it.
 
 #include <klamm/assignor.h>
 #include <klamm/bytes.h>
@@ -80,7 +80,7 @@ struct PollOptions {
 
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
 /// Outputs are set only on success (ErrorCode::None).
-/// A method that a mock does not override fails with IllegalState, except close().
+/// A method that is not overridden fails with IllegalState, except close().
 /// Threading: one thread at a time, except for wakeup() and metrics(). A second thread gets ConcurrentModification.
 class KLAMM_EXPORT ConsumerBackend {
  public:

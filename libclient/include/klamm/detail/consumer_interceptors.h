@@ -78,8 +78,8 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
   std::vector<std::vector<ConsumerRecord<K, V>*>> members(partitions.size());
   std::size_t at = 0;
   for (auto& record : changed) {
-    const auto holds = [&record](const PartitionRun& one) {
-      return one.partition->partition == record.partition && one.partition->topic == record.topic;
+    const auto holds = [&record](const PartitionRun& run) {
+      return run.partition->partition == record.partition && run.partition->topic == record.topic;
     };
     if (!holds(partitions[at]))
       at = static_cast<std::size_t>(std::find_if(partitions.begin(), partitions.end(), holds) - partitions.begin());
@@ -97,7 +97,10 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
   grouped.reserve(changed.size());
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     partitions[i].count = members[i].size();
-    for (auto* record : members[i]) grouped.emplace_back(std::move(*record)).source.memory = RecordMemory(&owner);
+    for (auto* record : members[i]) {
+      grouped.emplace_back(std::move(*record));
+      grouped.back().source.memory = RecordMemory(&owner);
+    }
   }
   fetched = {.partitions = std::move(partitions), .count = grouped.size(), .receipt = std::move(fetched.receipt)};
   records = std::move(grouped);

@@ -71,7 +71,10 @@ class InlineFunction<R(Args...), Capacity> {
   /// Moves the callable to `to`, which must have room for table()->size bytes.
   void moveTo(void* to) noexcept {
     const Table* table = std::exchange(table_, nullptr);
-    if (!table->isTrivial) return table->relocate(storage_, to);
+    if (!table->isTrivial) {
+      table->relocate(storage_, to);
+      return;
+    }
     // Copy by word: a load wider than the recent stores would stall.
     for (std::size_t at = 0; at < table->size; at += kAlignment) {
       void* word;

@@ -1,5 +1,5 @@
 #pragma once
-// The result of a backend's method that a mock does not override.
+// The result of a backend's method that is not overridden.
 
 #include <klamm/error.h>
 

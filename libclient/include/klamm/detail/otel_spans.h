@@ -110,7 +110,11 @@ struct Tracing {
     const auto chosen =
         propagator ? propagator : opentelemetry::context::propagation::GlobalTextMapPropagator::GetGlobalPropagator();
     bool hasFields = false;  // the global propagator has none until the application sets it
-    if (chosen) chosen->Fields([&hasFields](OtelText) { return hasFields = true; });
+    if (chosen)
+      chosen->Fields([&hasFields](OtelText) {
+        hasFields = true;
+        return true;
+      });
     opentelemetry::trace::propagation::HttpTraceContext w3c;
     return use(propagator || hasFields ? *chosen : static_cast<Propagator&>(w3c));
   }
@@ -182,7 +186,12 @@ class SendSpans final : public ProducerInterceptor<K, V> {
         storage.whenAcknowledged([span](const RecordMetadata& sent, const Error& error) { end(span, sent, error); });
       propagator.Inject(carrier, span.context());
     });
-    return Record{record.topic, record.partition, record.timestamp, record.key, record.value, carrier.merged()};
+    return Record{.topic = record.topic,
+                  .partition = record.partition,
+                  .timestamp = record.timestamp,
+                  .key = record.key,
+                  .value = record.value,
+                  .headers = carrier.merged()};
   }
 
  private:
