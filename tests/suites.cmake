@@ -5,6 +5,7 @@
 #   mutants  ./dev test all: the simulations must find each mutant. These programs have a build tree of their own.
 # ./dev reads the list of suites (packaging/dev/suites.py), so that it builds and fetches only what the selected tests need.
 # .ci/run or a part of .ci/full must select each suite, which lint.tiers checks.
+# A long form has no tier and no CTest entry. Only ./dev stress NAME runs it, or ./dev bench NAME for bench.NAME.
 #
 # A suite's name is its path: the folders below tests, then the file's stem if the suite is one file, then at most one variant.
 #   unit.log                           the program made of unit/log
@@ -15,6 +16,8 @@ include(GoogleTest)
 
 set(klamm_suites ${PROJECT_BINARY_DIR}/suites.txt)
 file(WRITE ${klamm_suites} "")
+set(klamm_long_forms ${PROJECT_BINARY_DIR}/long_forms.txt)
+file(WRITE ${klamm_long_forms} "")
 set(python ${Python3_EXECUTABLE} -B)
 
 # klamm_file_of_suite(RESULT words...): the script that a command runs, or the first source of its program. The result is relative to
@@ -29,7 +32,7 @@ function(klamm_file_of_suite result program)
   set(${result} "" PARENT_SCOPE)
   foreach(file ${files})
     cmake_path(IS_PREFIX CMAKE_CURRENT_SOURCE_DIR "${file}" is_here)
-    if(is_here AND file MATCHES "[.](py|cc|c)$")
+    if(is_here AND file MATCHES "[.](py|sh|cc|c)$")
       file(RELATIVE_PATH file ${PROJECT_SOURCE_DIR}/tests ${file})
       set(${result} ${file} PARENT_SCOPE)
       return()
@@ -55,7 +58,7 @@ function(klamm_check_suite_name name)
         string(APPEND path .${CMAKE_MATCH_1})
       endif()
     endif()
-  elseif(file MATCHES "[.]py$")
+  elseif(file MATCHES "[.](py|sh)$")
     if(NOT folder MATCHES "(^|/)${stem}$")
       string(APPEND path .${stem})
     endif()
@@ -117,7 +120,24 @@ macro(klamm_parse_suite)
 endmacro()
 
 # klamm_test(NAME COMMAND words... options...): a suite of one CTest entry. Exit code 77 means that it was skipped.
+#
+# klamm_test(NAME LONG description COMMAND words... [TARGETS targets...] [NEEDS names...] [PRESET preset]): a long form, which may have
+# the name of a suite. ./dev builds its TARGETS in the tree of PRESET (default: release), and runs the command in the repository's root,
+# with the user's arguments. The command starts with one of the TARGETS or a path, and has no generator expressions. Without TARGETS,
+# it must fetch and build for itself.
 function(klamm_test name)
+  if(ARGV1 STREQUAL "LONG")
+    cmake_parse_arguments(PARSE_ARGV 1 long "" "LONG;PRESET" "TARGETS;NEEDS;COMMAND")
+    if(NOT long_COMMAND OR DEFINED long_UNPARSED_ARGUMENTS OR (long_NEEDS AND NOT long_TARGETS))
+      message(FATAL_ERROR "the long form ${name} needs a COMMAND, and only the options that tests/suites.cmake lists")
+    endif()
+    if(NOT long_PRESET)
+      set(long_PRESET release)
+    endif()
+    klamm_check_suite_name(${name} ${long_COMMAND})
+    file(APPEND ${klamm_long_forms} "${name}|${long_PRESET}|${long_TARGETS}|${long_NEEDS}|${long_COMMAND}|${long_LONG}\n")
+    return()
+  endif()
   klamm_parse_suite()
   add_test(NAME ${name} COMMAND ${arg_COMMAND})
   set(environment KLAMM_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY} PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support/python ${arg_ENVIRONMENT})

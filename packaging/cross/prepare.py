@@ -1,4 +1,4 @@
-"""Prepares the libraries of `./dev cross`, without changing the system's package manager.
+"""Prepares the libraries of the cross builds, without changing the system's package manager.
 
 usage: prepare.py arm64 PACKAGES...  unpack the ARM64 builds of these Debian packages into build/peers/arm64
        prepare.py macos              assemble an SDK in build/peers/macos-sdk, and build what conda-forge lacks
@@ -95,6 +95,9 @@ def prepare_macos():
     lists = b"".join((ENVIRONMENTS / name / "list.txt").read_bytes() for name in ("macos-tools", "macos-libcxx"))
     fetch_once("macos-sdk", f"the SDK of macOS 14 ({zlib.crc32(lists):08x})", assemble)
     prefix = PEERS / "macos-libraries"
+    cache = prefix / "build" / "CMakeCache.txt"
+    if cache.exists() and str(MACOS_TOOLCHAIN) not in cache.read_text():  # CMake cannot change a tree's toolchain file
+        shutil.rmtree(prefix)
     if not prefix.exists():
         print(f"dev: building {THIRD_PARTY.replace(';', ', ')} for macOS", file=sys.stderr)
     options = [f"-DLIBRARIES={THIRD_PARTY}", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"]

@@ -163,6 +163,13 @@ uses_clang() {
     printf '#include <chrono>\nint main() {}\n' | clang++ -std=c++20 -fuse-ld=lld -x c++ - -o /dev/null 2>/dev/null
 }
 
+# has_lost_toolchain_file TREE: CMake keeps the path of its first toolchain file, and fails if that file has moved.
+has_lost_toolchain_file() {
+  local entry
+  entry=$(grep -s '^CMAKE_TOOLCHAIN_FILE:[A-Z]*=/' "$1/CMakeCache.txt") || return 1
+  [ ! -f "${entry#*=}" ]
+}
+
 # run_cmake PRESET: configures build/PRESET. Returns 1 if a tool or a required library is missing or too old, and says which in
 # build/PRESET/missing.txt. Other errors end ./dev.
 run_cmake() {
@@ -184,6 +191,7 @@ run_cmake() {
   [ ! -s "$tree/missing.txt" ] || return 1
   # CMake keeps the compiler that it has found first.
   [ "$(cat "$tree/compiler.txt" 2>/dev/null || echo "$compiler")" = "$compiler" ] || options+=(--fresh)
+  if has_lost_toolchain_file "$tree"; then options+=(--fresh); fi
   echo "$compiler" >"$tree/compiler.txt"
   if has ccache; then options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
   say "configuring $tree"

@@ -17,6 +17,8 @@ if(benchmark_FOUND AND NOT KLAMM_THREADS_ONLY)
   target_link_libraries(bench-micro PRIVATE klamm_test_allocations klamm_record klamm_protocol klamm_compress benchmark::benchmark)
   add_dependencies(bench_programs bench-micro)
 endif()
+klamm_test(bench.micro LONG "the codecs; takes Google Benchmark's options"
+           TARGETS bench-micro NEEDS benchmark COMMAND bench-micro)
 
 klamm_test(bench.harness TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/test_bench.py)
 
@@ -29,9 +31,19 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
   endif()
   klamm_test(bench.quick TIER bench TARGETS programs bench_programs NEEDS kafka confluent franz namespaces benchmark plots TIMEOUT 900
              COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  klamm_test(bench.pairs LONG "this build's client or broker against an older build's"
+             TARGETS programs bench-klamm COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/pairs.py)
+  klamm_test(bench.replication LONG "three nodes, compared with Apache Kafka"
+             TARGETS programs NEEDS kafka COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/replication.py)
   klamm_test(bench.share TIER bench TARGETS programs bench-klamm NEEDS kafka TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/share.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  klamm_test(bench.share LONG "share groups, compared with Java and Apache Kafka"
+             TARGETS programs bench-klamm NEEDS kafka COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/share.py)
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
+  klamm_test(bench.python LONG "the Python client, compared with confluent-kafka"
+             TARGETS programs klamm-python NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py)
   klamm_test(bench.explore TIER bench TIMEOUT 600 TARGETS programs NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py --quick)
+  klamm_test(bench.explore LONG "what klamm explore adds to a run, and the guide's example"
+             TARGETS programs NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py)
 endif()

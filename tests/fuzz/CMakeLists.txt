@@ -11,6 +11,8 @@ if(KLAMM_BUILD_BROKER)
                       klamm_test_support klamm_broker klamm::klamm)
   target_compile_definitions(hostile_clients PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   klamm_test(fuzz.hostile.client TIER full TARGETS hostile_clients TIMEOUT 600 COMMAND hostile_clients PROPERTIES COST 100)
+  klamm_test(fuzz.hostile LONG "all malformed and extreme input"
+             TARGETS hostile_decoders hostile_broker hostile_clients COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/hostile/run.sh)
   if(NOT KLAMM_THREADS_ONLY)  # it replaces operator new
     klamm_cases(fuzz.hostile.broker PROGRAM hostile_broker TIER full SANITIZED)
   endif()
@@ -28,6 +30,8 @@ add_custom_target(fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 klamm_harness(fuzz_make_seeds OPTIMIZED SOURCES targets/make_seeds.cc LINK klamm_protocol klamm_record)
 add_dependencies(fuzz_targets fuzz_seeds)
 klamm_test(fuzz.targets.make_seeds TIER full SANITIZED TARGETS fuzz_make_seeds PROVIDES fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
+klamm_test(fuzz LONG "each fuzz target under libFuzzer"
+           PRESET fuzz TARGETS fuzz_targets COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --build build/fuzz)
 
 # klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from targets/NAME_fuzz.cc and adds the test fuzz.targets.NAME.
 function(klamm_fuzz_target name)

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Runs the fuzz targets of a build.
+"""Runs the fuzz targets of the tree --build DIR, which ./dev sets to build/fuzz.
 
-usage: run.py --build DIR [TARGET] [--seconds N] [--jobs N]     look for new inputs, N seconds for each target
-                                                                (more for some)
-       run.py --build DIR --total N                             the same within about N seconds for all of them together
-       run.py --minimise --build DIR [TARGET]                   reduce the inputs found to a small corpus
+usage: ./dev stress fuzz [TARGET] [--seconds N] [--jobs N]   look for new inputs, for N seconds in each target
+                                                             (default: 600; more for some)
+       ./dev stress fuzz --total N                           the same within about N seconds for all targets together
+       ./dev stress fuzz --minimise [TARGET]                 save the inputs that add coverage in tests/fuzz/corpus
        run.py --replay TARGET --program P --seeds DIR [--golden DIR]      replay every known input once
 
 The time limit starts after all seeds have been replayed. A target fails if it tries no new input in that time. Seeds
@@ -157,7 +157,7 @@ def main():
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("target", nargs="?")
     parser.add_argument("--build", type=pathlib.Path)
-    parser.add_argument("--seconds", type=int, default=60)
+    parser.add_argument("--seconds", type=int, default=600)
     parser.add_argument("--total", type=int, help="seconds for all targets together, instead of --seconds")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
     parser.add_argument("--minimise", action="store_true")

@@ -2,6 +2,22 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
 klamm_test(package.dependencies TIER full COMMAND ${python} ${here}/dependencies.py)
 klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
+klamm_test(package.wheel_on_pythons LONG "the Python tests on an installed wheel, with the oldest and the newest Python"
+           TARGETS installed klamm-python klamm-test-certificates NEEDS packers pytest otelpython schemas oidc kafka openssl kerberos
+           COMMAND ${python} ${here}/wheel_on_pythons.py)
+
+# Builds with other toolchains.
+klamm_test(package.toolchains.arm64 LONG "the demo or the tests on ARM64, under qemu-user"
+           COMMAND ${here}/toolchains/arm64.sh)
+klamm_test(package.toolchains.macos LONG "link the libraries, the broker and the tools for macOS 14"
+           COMMAND ${here}/toolchains/macos.sh)
+klamm_test(package.toolchains.newest LONG "the tests with conda-forge's newest GCC, CMake and libraries"
+           COMMAND ${here}/toolchains/newest.sh)
+klamm_test(package.toolchains.gcc11 LONG "the client with GCC 11 and OpenSSL 4"
+           PRESET debug TARGETS klamm-broker COMMAND ${python} ${here}/toolchains/run.py gcc11 build/debug/bin/klamm-broker)
+klamm_test(package.toolchains.musl LONG "the client with Clang, libc++ and musl"
+           PRESET debug TARGETS klamm-broker COMMAND ${python} ${here}/toolchains/run.py musl build/debug/bin/klamm-broker)
+
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   if(KLAMM_INSTALL AND LINUX AND sanitizers EQUAL -1)
     klamm_test(package.dist TIER full FEATURES CURL TIMEOUT 600 NEEDS packers pytest openssl TARGETS installed klamm-python

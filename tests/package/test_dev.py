@@ -9,12 +9,18 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SCRIPTS = ["dev", "packaging/dev/install.sh", "packaging/conda/create"]
-POSIX_TOOLS = "awk cat cksum cmp cp dirname env getconf grep mkdir rm sh touch".split()
+SCRIPTS = ["dev", "packaging/conda/create", *(path.relative_to(ROOT) for path in ROOT.glob("packaging/**/*.sh"))]
+LONG_FORMS = """sim.cluster|mutants|simulator;programs||simulator;--twice|whole brokers
+system.kills|release|programs||python3;my tests/kills.py|real processes
+package.cross|release|||cross|another toolchain
+bench.pairs|release|programs||python3;pairs.py|an older build
+"""
+POSIX_TOOLS = "awk cat cksum cmp cp dirname env getconf grep mkdir rm sh sort touch".split()
 # Each imitation appends its command line to $HOME/calls. CMake reports $HOME/missing until an installation.
 IMITATIONS = {
     "cmake": """[ "$1" = --preset ] || exit 0
         tree=$4
+        cp "$HOME/long_forms.txt" $tree
         case $CMAKE_PREFIX_PATH in */env/dev) ;; *) cat "$HOME/missing" ;; esac >$tree/missing.txt
         ! grep -q ^required $tree/missing.txt""",
     "apt-get": '[ "$1" = update ] || : >"$HOME/missing"',
@@ -42,6 +48,7 @@ class DevTest(unittest.TestCase):
         for name in [*SCRIPTS, "packaging/conda/dev.txt"]:
             (self.clone / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, self.clone / name)
+        (self.home / "long_forms.txt").write_text(LONG_FORMS)
         self.bin.mkdir()
         for tool in POSIX_TOOLS:
             (self.bin / tool).symlink_to(shutil.which(tool))
@@ -80,6 +87,7 @@ class DevTest(unittest.TestCase):
             text=True,
             timeout=60,
         )
+        self.output = done.stdout
         self.said, self.calls = done.stderr, (self.home / "calls").read_text()
         return done.returncode == 0
 
@@ -196,6 +204,62 @@ class DevTest(unittest.TestCase):
             self.assertFalse(self.dev("install", *arguments))
             self.assertRegex(self.said, "install takes|cannot write")
             self.assertNotIn("cmake", self.calls)
+
+    def test_each_help_fits_a_screen_and_needs_no_tools(self):
+        for tool in "cmake", "ninja", "python3", "c++", "g++":
+            (self.bin / tool).unlink()
+        self.assertTrue(self.dev(), self.said)
+        commands = re.findall(r"^  (\w+)", self.output, re.M)
+        self.assertCountEqual(commands, [path.stem for path in ROOT.glob("packaging/dev/commands/*")])
+        for command in "", *commands, "release dist", "release deb":
+            self.assertTrue(self.dev(*command.split(), "--help", KLAMM_ENV="conda"), self.said)
+            lines = self.output.splitlines()
+            self.assertIn(f"usage: ./dev {command}", lines[0])
+            self.assertLessEqual(len(lines), 24, command)
+            self.assertLessEqual(max(map(len, lines)), 80, command)
+
+    def test_stress_lists_the_long_forms_and_refuses_other_names(self):
+        self.lack(None)
+        self.assertTrue(self.dev("stress"), self.said)
+        self.assertEqual(re.findall(r"^  (\S+)", self.output, re.M), ["package.cross", "sim.cluster", "system.kills"])
+        self.assertFalse(self.dev("stress", "sim"))
+        self.assertIn("there is no stress test 'sim'", self.said)
+
+    def test_a_long_form_runs_in_the_tree_of_its_preset_with_the_users_arguments(self):
+        self.lack(None)
+        self.imitate("simulator", script='printf "%s," "$KLAMM_ABORT_ON_BUG" "$@"')
+        os.renames(self.bin / "simulator", self.clone / "build/mutants/bin/simulator")
+        self.assertTrue(self.dev("stress", "sim.cluster", "--only", "a b"), self.said)
+        self.assertIn("ninja -C build/mutants -k 1 simulator programs", self.calls)
+        self.assertEqual(self.output, "1,--twice,--only,a b,")
+
+    def test_a_long_form_fetches_apache_kafka_only_on_request(self):
+        self.lack(None)
+        self.imitate("javac", "mvn")
+        for options in [], ["--kafka"]:
+            self.assertTrue(self.dev("stress", "system.kills", *options), self.said)
+            self.assertIn("python3 my tests/kills.py", self.calls)
+            self.assertEqual("klammtest.peers kafka" in self.calls, bool(options))
+
+    def test_a_long_form_without_targets_inherits_no_toolchain(self):
+        self.imitate("micromamba")
+        self.imitate("cross", script='echo "$CXX$PATH"')
+        self.assertTrue(self.dev("stress", "package.cross"), self.said)
+        self.assertEqual(self.output, f"{self.bin}\n")
+
+    def test_bench_runs_a_long_form_by_its_short_name(self):
+        self.lack(None)
+        self.assertTrue(self.dev("bench", "pairs", "old"), self.said)
+        self.assertIn("python3 pairs.py old", self.calls)
+
+    def test_a_tree_is_configured_from_scratch_if_its_toolchain_file_has_moved(self):
+        self.lack(None)
+        (self.clone / "build/debug").mkdir(parents=True)
+        for file in self.clone / "dev", self.clone / "moved.cmake":
+            (self.clone / "build/debug/build.ninja").unlink(missing_ok=True)
+            (self.clone / "build/debug/CMakeCache.txt").write_text(f"CMAKE_TOOLCHAIN_FILE:FILEPATH={file}\n")
+            self.assertTrue(self.build(), self.said)
+            self.assertEqual("--fresh" in self.calls, not file.exists())
 
     def test_scripts_avoid_what_macos_lacks(self):
         for name in SCRIPTS:

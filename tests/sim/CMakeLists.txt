@@ -9,7 +9,7 @@ klamm_harness(klamm_sim_core LIBRARY OPTIMIZED SOURCES core/connection.cc core/f
 klamm_compile_alone(core/fiber.cc core/memory.cc)  # these configure the C library, and replace operator new
 set_property(SOURCE core/fiber.cc PROPERTY SKIP_PRECOMPILE_HEADERS ON)
 
-# The clients in a simulated world. The long form is ./dev stress sim-clients.
+# The clients in a simulated world.
 klamm_harness(klamm_sim_clients LIBRARY OPTIMIZED SOURCES core/memory.cc clients/fake_broker/*.cc clients/workload/*.cc
               LINK klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_core klamm_sim_runner)
 klamm_harness(klamm-sim-clients OPTIMIZED SOURCES clients/main.cc LINK klamm_sim_clients)
@@ -73,6 +73,10 @@ klamm_test(sim.clients.processing TIER full TARGETS klamm-sim-clients ${long} CO
 klamm_test(sim.clients.deterministic TIER full TARGETS klamm-sim-clients COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
 klamm_test(sim.clients.mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
            COMMAND ${bin}/klamm-sim-clients-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)
+klamm_test(sim.clients LONG "the clients against a model of a cluster"
+           TARGETS klamm-sim-clients COMMAND klamm-sim-clients)
+klamm_test(sim.clients.mutants LONG "search for a seed that finds each mutant in sim.clients"
+           PRESET mutants TARGETS klamm-sim-clients-mutants COMMAND klamm-sim-clients-mutants)
 set(client_sources ${PROJECT_SOURCE_DIR}/libclient/src)
 set(broker_sources ${PROJECT_SOURCE_DIR}/broker-ref/src)
 klamm_test(sim.mutants_apply TIER full PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
@@ -84,7 +88,7 @@ if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
 
-# The metadata quorum in a simulated world: the real driver, core and log of several nodes. The long form is ./dev stress sim-quorum.
+# The metadata quorum in a simulated world: the real driver, core and log of several nodes.
 klamm_harness(klamm_sim_quorum LIBRARY OPTIMIZED SOURCES quorum/describe.cc quorum/invariants.cc quorum/replica.cc quorum/run.cc
               LINK klamm_raft klamm_faulty_disk)
 target_link_libraries(unit_raft PRIVATE klamm_sim_quorum)
@@ -92,12 +96,14 @@ target_link_libraries(unit_raft PRIVATE klamm_sim_quorum)
 # What retention and compaction may do to a log, for the disk and cluster simulations.
 klamm_harness(klamm_sim_records LIBRARY OPTIMIZED SOURCES records/log_history.cc records/record.cc records/table_writer.cc LINK klamm_node)
 
-# Random histories of a broker on a disk that fails. The long form is ./dev stress sim-disk.
+# Random histories of a broker on a disk that fails.
 klamm_harness(klamm_sim_disk LIBRARY OPTIMIZED SOURCES disk/*.cc EXCEPT /main LINK klamm_faulty_disk klamm_sim_records klamm_sim_runner)
 klamm_test_program(disk_schedules disk klamm_sim_disk)
 klamm_cases(sim.disk.schedules PROGRAM disk_schedules ${sanitized})
 klamm_harness(klamm-sim-disk OPTIMIZED SOURCES disk/main.cc LINK klamm_sim_disk)
 klamm_test(sim.disk TIER full TARGETS klamm-sim-disk COMMAND klamm-sim-disk --runs 100)
+klamm_test(sim.disk LONG "a broker on a disk that fails, fills up and loses unsynced data"
+           TARGETS klamm-sim-disk COMMAND klamm-sim-disk)
 
 # Whole nodes that replicate partitions, and known schedules for them.
 klamm_harness(klamm_sim_nodes LIBRARY OPTIMIZED SOURCES cluster/cluster.cc cluster/partition_history.cc cluster/invariants.cc
@@ -105,7 +111,7 @@ klamm_harness(klamm_sim_nodes LIBRARY OPTIMIZED SOURCES cluster/cluster.cc clust
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
 klamm_cases(sim.cluster.schedules PROGRAM cluster_schedules ${sanitized})
 
-# The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
+# The same nodes with real clients and random faults.
 klamm_harness(klamm_sim_cluster LIBRARY OPTIMIZED SOURCES cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
               cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc
               cluster/job_queue.cc cluster/share_group.cc cluster/share_ledger.cc
@@ -126,7 +132,15 @@ function(klamm_broker_simulation name seeds few)
              COMMAND ${bin}/${program}-mutants --replay --file ${mutants}/recorded.txt)
 endfunction()
 klamm_broker_simulation(quorum 2000 30)
+klamm_test(sim.quorum LONG "the metadata quorum"
+           TARGETS klamm-sim-quorum COMMAND klamm-sim-quorum)
+klamm_test(sim.quorum.mutants LONG "search for a seed that finds each mutant in sim.quorum"
+           PRESET mutants TARGETS klamm-sim-quorum-mutants COMMAND klamm-sim-quorum-mutants)
 klamm_broker_simulation(cluster 260 4)
+klamm_test(sim.cluster LONG "whole brokers with their clients"
+           TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster)
+klamm_test(sim.cluster.mutants LONG "search for a seed that finds each mutant in sim.cluster"
+           PRESET mutants TARGETS klamm-sim-cluster-mutants COMMAND klamm-sim-cluster-mutants)
 klamm_test(sim.cluster.share_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 1 --workload share,share-cleaner)
 klamm_test(sim.cluster.share TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --workload share,share-cleaner)
 klamm_test(sim.cluster.share_queue_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 2 --jobs 1 --workload job-queue)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds the client with another toolchain, with warnings as errors, and tests it against a broker over TLS.
 
-usage: run.py gcc11|musl BROKER
+usage: ./dev stress package.toolchains.gcc11|musl, which calls run.py gcc11|musl BROKER
 
 gcc11  GCC 11, glibc 2.28 and OpenSSL 4
 musl   Clang 18, libc++ 18, musl and OpenSSL 3.0, linked statically
@@ -97,6 +97,9 @@ def main(name, broker):
 TOOLCHAINS = {"gcc11": gcc11, "musl": musl}
 
 if __name__ == "__main__":
+    if sys.argv[-1] in ("-h", "--help"):
+        print(__doc__)
+        sys.exit()
     if len(sys.argv) != 3 or sys.argv[1] not in TOOLCHAINS:
         sys.exit(__doc__)
     try:

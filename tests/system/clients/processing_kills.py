@@ -5,7 +5,7 @@ Each run has a new cluster of three nodes. Four groups of three processes read o
 KIP-848 group that retry in memory, and a group with retry topics. Some records fail for a while, always fail, are
 rejected or cannot be deserialized. After each fault, every group must commit the records sent so far. At the end,
 processing_history.py compares the handlers' events with what Java's consumer reads. The seed chooses the records,
-the faults and the buffer sizes. A failed run leaves its logs and data in build/processing.
+the faults and the buffer sizes. A failed run leaves its logs and data in build/system.clients.processing_kills.
 """
 import collections
 import contextlib

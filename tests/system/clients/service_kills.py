@@ -3,7 +3,7 @@
 
 Each run has a new cluster of three nodes, a registry, and callers that post orders without a pause. At the end, kcat
 must find an invoice or a dead letter for every order that got a 2xx status. The seed chooses the faults. A failed run
-leaves its logs and data in build/fastapi-service.
+leaves its logs and data in build/system.clients.service_kills.
 """
 import concurrent.futures
 import contextlib
@@ -68,7 +68,8 @@ class ServiceTrial(processing_kills.Groups):
         }
         command = ["env", f"PYTHONPATH={BIN.parent / 'python'}", f"KAFKA_CONFIG={json.dumps(config)}", "no_proxy=*"]
         command += [f"REGISTRY_URL=http://127.0.0.1:{registry_port}", peers.fastapi(), "-B", "-m", "uvicorn"]
-        command += ["service:app", "--no-access-log", "--port", self.port, "--app-dir", ROOT / "examples" / self.name]
+        command += ["service:app", "--no-access-log", "--port", self.port]
+        command += ["--app-dir", ROOT / "examples" / "fastapi-service"]
         self.service = stack.enter_context(Service(cluster.home, "billing", command))
         self.groups.append(self.service)
         self.service.start()

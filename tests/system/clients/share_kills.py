@@ -3,7 +3,8 @@
 
 Each run has a new cluster of three nodes. The members accept, release, reject and renew a steady input. The group must
 finish every record, and share_history.py checks that it had a reason to, and that no confirmed accept was delivered
-again. The seed chooses the faults and the members' settings. A failed run leaves its files in build/share-groups.
+again. The seed chooses the faults and the members' settings. A failed run leaves its files in
+build/system.clients.share_kills.
 """
 import collections
 import json

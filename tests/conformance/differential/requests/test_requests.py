@@ -7,7 +7,7 @@ import subprocess
 import sys
 import unittest
 
-import differential
+from run import PROGRAM, apache_kafka
 
 RUNS = 35 if os.environ.get("CI") else 11
 SETTINGS_RUNS = 6  # each step waits for several writes to the metadata log
@@ -17,11 +17,11 @@ SHARE_KINDS = {"share-fetches": 12, "share-groups": 6, "share-states": 6}  # wit
 class CompareTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.home = cls.enterClassContext(differential.apache_kafka())
+        cls.home = cls.enterClassContext(apache_kafka())
 
     def compare(self, *arguments):
         done = subprocess.run(
-            [differential.PROGRAM, *map(str, arguments), "--kafka-home", self.home], stdout=subprocess.PIPE, text=True
+            [PROGRAM, *map(str, arguments), "--kafka-home", self.home], stdout=subprocess.PIPE, text=True
         )
         print(done.stdout, file=sys.stderr)
         return done
