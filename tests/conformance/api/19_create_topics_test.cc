@@ -35,9 +35,17 @@ TEST_F(CreateTopics, RejectsInvalidTopics) {
   EXPECT_EQ(create({"not a topic", 1, 1}).errorCode, ErrorCode::InvalidTopicException);
   EXPECT_EQ(create({name_, 0, 1}).errorCode, ErrorCode::InvalidPartitions);
   EXPECT_EQ(create({name_, 1, 9}).errorCode, ErrorCode::InvalidReplicationFactor);
-  EXPECT_EQ(create({name_, 1, 1, {{0, {1}}}}).errorCode, ErrorCode::InvalidRequest);
-  EXPECT_EQ(create({name_, -1, -1, {{0, {9}}}}).errorCode, ErrorCode::InvalidReplicaAssignment);
-  EXPECT_EQ(create({name_, 1, 1, {}, {{"retention.ms", "soon"}}}).errorCode, ErrorCode::InvalidConfig);
+  EXPECT_EQ(create({.name = name_, .numPartitions = 1, .replicationFactor = 1, .assignments = {{0, {1}}}}).errorCode,
+            ErrorCode::InvalidRequest);
+  EXPECT_EQ(create({.name = name_, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, {9}}}}).errorCode,
+            ErrorCode::InvalidReplicaAssignment);
+  EXPECT_EQ(create({.name = name_,
+                    .numPartitions = 1,
+                    .replicationFactor = 1,
+                    .assignments = {},
+                    .configs = {{"retention.ms", "soon"}}})
+                .errorCode,
+            ErrorCode::InvalidConfig);
 }
 
 }  // namespace

@@ -17,7 +17,11 @@ class ScramUsers : public ::testing::Test {
 
   static Alteration::ScramCredentialUpsertion upsertion(const std::string& user, std::int8_t mechanism,
                                                         std::int32_t iterations = 4096) {
-    return {user, mechanism, iterations, Buffer::copyOf(asBytes("salt")), Buffer::copyOf(asBytes("salted password"))};
+    return {.name = user,
+            .mechanism = mechanism,
+            .iterations = iterations,
+            .salt = Buffer::copyOf(asBytes("salt")),
+            .saltedPassword = Buffer::copyOf(asBytes("salted password"))};
   }
   /// Returns "ERROR: message" for each user, sorted by user.
   std::vector<std::string> alter(const Alteration& request) {

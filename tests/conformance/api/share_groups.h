@@ -40,7 +40,12 @@ class ShareGroups : public Transactions {
   }
 
   protocol::ShareGroupHeartbeatResponse beat(const std::string& member, std::int32_t epoch) {
-    return client_.call(protocol::ShareGroupHeartbeatRequest{group_, member, epoch, {}, std::vector{topic_}}, 1);
+    return client_.call(protocol::ShareGroupHeartbeatRequest{.groupId = group_,
+                                                             .memberId = member,
+                                                             .memberEpoch = epoch,
+                                                             .rackId = {},
+                                                             .subscribedTopicNames = std::vector{topic_}},
+                        1);
   }
   /// Joins, and waits for an assignment. Returns the member epoch.
   std::int32_t joinShare(const std::string& member) {

@@ -148,7 +148,12 @@ class LyingEncoder final : public ConstVisitor {
   void length(const Field& f, LengthKind kind, std::size_t width, std::int64_t honest) {
     const std::size_t note = reserveNote();
     Length& noted = lengths_[note];
-    noted = {path_.to(f), kind, flexible_ && f.flexible.contains(version_), f.nullable.contains(version_), honest, 0};
+    noted = {.path = path_.to(f),
+             .kind = kind,
+             .compact = flexible_ && f.flexible.contains(version_),
+             .nullable = f.nullable.contains(version_),
+             .honest = honest,
+             .behind = 0};
     if (lies(note) && claim_->endlessVarint) return endless();
     const std::int64_t written = lies(note) ? claim_->value : honest;
     if (noted.compact)
@@ -165,7 +170,8 @@ class LyingEncoder final : public ConstVisitor {
     return lengths_.size() - 1;
   }
   void writeNoted(std::size_t note, const Field& f, LengthKind kind, std::int64_t honest) {
-    lengths_[note] = {path_.to(f), kind, true, false, honest, 0};
+    lengths_[note] = {
+        .path = path_.to(f), .kind = kind, .compact = true, .nullable = false, .honest = honest, .behind = 0};
     if (lies(note) && claim_->endlessVarint) return endless();
     varint(static_cast<std::uint32_t>(lies(note) ? claim_->value : honest));
     ends_[note] = out_.size();

@@ -63,7 +63,10 @@ Admin adminOf(const StepContext& context) {
 }
 /// Returns the same stage without the proxy.
 StepContext around(const StepContext& context) {
-  return {context.direct, context.direct, context.fresh, context.timeoutFactor};
+  return {.bootstrap = context.direct,
+          .direct = context.direct,
+          .fresh = context.fresh,
+          .timeoutFactor = context.timeoutFactor};
 }
 
 /// Throws if no record arrives in time.
@@ -227,7 +230,7 @@ constexpr const char* kDirectory = "stN7rU_S-GZODVJ7fx4YSg";
 }  // namespace
 
 void prepare(const std::string& bootstrap, int timeoutFactor) {
-  const StepContext context{bootstrap, bootstrap, {}, timeoutFactor};
+  const StepContext context{.bootstrap = bootstrap, .direct = bootstrap, .fresh = {}, .timeoutFactor = timeoutFactor};
   adminOf(context).createTopics({{.name = kTopic, .partitions = 1, .replicationFactor = 1}}).all.get();
   TextProducer producer(producerConfig(context));
   for (int i = 0; i < 10; ++i) (void)producer.send({.topic = kTopic, .key = "key", .value = std::to_string(i)}).get();

@@ -294,7 +294,10 @@ class HostileBroker : public testing::Test {
         return response.client->send(response.frame());
       });
       const std::string name = freshName();
-      clientSteps().front().run({counting.bootstrap(), broker->bootstrapServers(), name, kAlone});
+      clientSteps().front().run({.bootstrap = counting.bootstrap(),
+                                 .direct = broker->bootstrapServers(),
+                                 .fresh = name,
+                                 .timeoutFactor = kAlone});
     }
     for (const Step& step : clientSteps()) {
       learnFrom(step, {}, kAlone, mutex);
@@ -311,7 +314,10 @@ class HostileBroker : public testing::Test {
       return response.client->send(response.frame());
     });
     try {
-      step.run({proxy.bootstrap(), broker->bootstrapServers(), freshName(), timeoutFactor});
+      step.run({.bootstrap = proxy.bootstrap(),
+                .direct = broker->bootstrapServers(),
+                .fresh = freshName(),
+                .timeoutFactor = timeoutFactor});
     } catch (const UnsupportedVersionException&) {  // the broker does not serve it
     } catch (const KafkaException& error) {
       // Forged responses may contain errors. All other responses come from the real broker.
@@ -323,12 +329,12 @@ class HostileBroker : public testing::Test {
     AnyMessage message(*response.api->response);
     if (!decodeInto(message.get(), response.body, response.version)) return;
     const ConstMessage honest = std::as_const(message).get();
-    Sample sample{response.api,
-                  response.version,
-                  response.body,
-                  &step,
-                  lengthsOf(honest, response.version),
-                  numbersOf(honest, response.version)};
+    Sample sample{.api = response.api,
+                  .version = response.version,
+                  .body = response.body,
+                  .step = &step,
+                  .lengths = lengthsOf(honest, response.version),
+                  .numbers = numbersOf(honest, response.version)};
     const std::lock_guard lock(mutex);
     Sample& best = samples[response.api->key];
     const auto richness = [](const Sample& one) {
@@ -468,7 +474,10 @@ class HostileBroker : public testing::Test {
     std::string& wrong = outcome.wrong;
     const auto start = Clock::now();
     try {
-      one.step->run({proxy.bootstrap(), broker->bootstrapServers(), freshName(), timeoutFactor});
+      one.step->run({.bootstrap = proxy.bootstrap(),
+                     .direct = broker->bootstrapServers(),
+                     .fresh = freshName(),
+                     .timeoutFactor = timeoutFactor});
       outcome.succeeded = true;
       if (one.mustFail) wrong = "succeeded although every response was corrupt";
     } catch (const KafkaException& error) {

@@ -192,7 +192,13 @@ class RequestMemory : public testing::Test {
                                   .baseSequence = 0,
                                   .transactional = true})
                           .value();
-    const CreateAclsRequest acl{.creations = {{kTopicType, kLongName, 3, "User:alice", "*", 3, 3}}};
+    const CreateAclsRequest acl{.creations = {{.resourceType = kTopicType,
+                                               .resourceName = kLongName,
+                                               .resourcePatternType = 3,
+                                               .principal = "User:alice",
+                                               .host = "*",
+                                               .operation = 3,
+                                               .permissionType = 3}}};
     ASSERT_EQ(call(acl, 3).results.at(0).errorCode, ErrorCode::None);
   }
 

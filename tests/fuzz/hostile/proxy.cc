@@ -87,8 +87,10 @@ void Proxy::pumpRequests(Link& link) {
     if (received.end != Socket::End::Frame) break;
     const auto request = parseRequest(received.frame);
     if (!request || request->api == nullptr) break;
-    const Link::PendingRequest pending{request->api, request->version(), request->header.correlationId,
-                                       request->header.clientId == kClientWithoutFeatures};
+    const Link::PendingRequest pending{.api = request->api,
+                                       .version = request->version(),
+                                       .correlationId = request->header.correlationId,
+                                       .hidesFeatures = request->header.clientId == kClientWithoutFeatures};
     const bool isLogin = pending.api->key == ApiKey::SaslHandshake || pending.api->key == ApiKey::SaslAuthenticate;
     if (isLogin || forged_.contains(pending.api->key)) {
       // This could overtake pending responses, but clients send forged APIs one request at a time.
@@ -100,9 +102,11 @@ void Proxy::pumpRequests(Link& link) {
         static_cast<SaslAuthenticateResponse*>(made.get().object)->errorCode = ErrorCode::None;
       const ResponseHeader header{.correlationId = pending.correlationId};
       const ProxiedResponse response{
-          pending.api, pending.version,
-          encodeToBuffer(header, pending.api->responseHeaderVersion(pending.version)).value(),
-          Buffer::adopt(encodeWith(std::as_const(made).get(), pending.version)), &link.client};
+          .api = pending.api,
+          .version = pending.version,
+          .header = encodeToBuffer(header, pending.api->responseHeaderVersion(pending.version)).value(),
+          .body = Buffer::adopt(encodeWith(std::as_const(made).get(), pending.version)),
+          .client = &link.client};
       {
         const std::lock_guard lock(mutex_);
         passed_.insert(pending.api->key);
@@ -134,8 +138,11 @@ void Proxy::pumpResponses(Link& link) {
     const auto parsed = parseResponse(received.frame, pending.api->key, pending.version);
     if (!parsed) break;
     const ProxiedResponse response{
-        pending.api, pending.version, received.frame.slice(0, received.frame.size() - parsed->body.size()),
-        rewritten(*pending.api, pending.version, parsed->body, pending.hidesFeatures), &link.client};
+        .api = pending.api,
+        .version = pending.version,
+        .header = received.frame.slice(0, received.frame.size() - parsed->body.size()),
+        .body = rewritten(*pending.api, pending.version, parsed->body, pending.hidesFeatures),
+        .client = &link.client};
     {
       const std::lock_guard lock(mutex_);
       passed_.insert(pending.api->key);

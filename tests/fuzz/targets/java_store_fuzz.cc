@@ -13,7 +13,9 @@ void klamm::fuzz::run(BytesView input) {
   if (name) demand(net::subjectOf(name.get()).find('\0') == std::string::npos, "a user name has a NUL");
   for (const bool needsKey : {false, true}) {
     for (const char* password : {"", "secret"}) {
-      const auto store = net::readJavaStore(asText(input), {needsKey, password, "secret", 20'000});
+      const auto store = net::readJavaStore(
+          asText(input),
+          {.needsKey = needsKey, .password = password, .keyPassword = "secret", .maxIterations = 20'000});
       if (!store) demandTyped(store.error());
       if (store) demand(needsKey != store->privateKey.empty(), "only a key store yields a key");
     }

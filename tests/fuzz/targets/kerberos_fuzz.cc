@@ -55,8 +55,10 @@ class Edits {
  public:
   explicit Edits(Input input) {
     while (!input.empty()) {
-      edits_.push_back({Part(input.byte() % static_cast<int>(Part::End)), input.uint16(), input.byte(),
-                        asText(input.take(input.uint16()))});
+      edits_.push_back({.part = Part(input.byte() % static_cast<int>(Part::End)),
+                        .offset = input.uint16(),
+                        .removed = input.byte(),
+                        .inserted = asText(input.take(input.uint16()))});
     }
   }
   [[nodiscard]] std::string operator()(Part part, std::string bytes) const {
@@ -162,7 +164,7 @@ class Forger {
     const std::string cipher = proof.substr(proof.find(typeField) + typeField.size() + 4);  // all lengths are short
     std::string plain(cipher.size(), '\0');
     const krb5_keyblock key = keyOf(kSessionKey);
-    const krb5_enc_data input{0, kAes256, 0, dataOf(cipher)};
+    const krb5_enc_data input{.magic = 0, .enctype = kAes256, .kvno = 0, .ciphertext = dataOf(cipher)};
     krb5_data output = dataOf(plain);
     demand(decrypt_(context_.get(), &key, KRB5_KEYUSAGE_AP_REP_ENCPART, nullptr, &input, &output) == 0,
            "cannot decrypt");
@@ -198,14 +200,17 @@ class Forger {
     return {0, static_cast<unsigned>(bytes.size()), const_cast<char*>(bytes.data())};
   }
   static krb5_keyblock keyOf(std::string_view key) {
-    return {0, kAes256, static_cast<unsigned>(key.size()), reinterpret_cast<krb5_octet*>(dataOf(key).data)};
+    return {.magic = 0,
+            .enctype = kAes256,
+            .length = static_cast<unsigned>(key.size()),
+            .contents = reinterpret_cast<krb5_octet*>(dataOf(key).data)};
   }
 
   [[nodiscard]] std::string encrypted(std::string_view secret, int usage, const std::string& plain) const {
     std::string cipher(plain.size() + 64, '\0');
     const krb5_keyblock key = keyOf(secret);
     const krb5_data input = dataOf(plain);
-    krb5_enc_data output{0, 0, 0, dataOf(cipher)};
+    krb5_enc_data output{.magic = 0, .enctype = 0, .kvno = 0, .ciphertext = dataOf(cipher)};
     demand(encrypt_(context_.get(), &key, usage, nullptr, &input, &output) == 0, "cannot encrypt");
     return sequence({integer(kAes256), integer(1), octets(cipher.substr(0, output.ciphertext.length))});
   }

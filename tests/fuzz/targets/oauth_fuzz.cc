@@ -84,7 +84,9 @@ class Listeners {
     const auto lookUp = [&](std::string_view key) {
       return settings.contains(key) ? std::optional(settings.at(key)) : std::nullopt;
     };
-    return broker::authentication::makeOAuthBearer({"OAUTHBEARER", lookUp, {}, &clock_}).value();
+    return broker::authentication::makeOAuthBearer(
+               {.mechanism = "OAUTHBEARER", .lookUp = lookUp, .scramUsers = {}, .clock = &clock_})
+        .value();
   }
 
   const ScratchFolder folder_;

@@ -37,7 +37,8 @@ void checkResponses(std::uint8_t choice, std::string_view lines) {
   RegistryCall call = client->call();
   if (choice < 4) {
     const WriterSettings settings{.form = WireForm::Header, .choice = static_cast<WriterSettings::Choice>(choice)};
-    const auto found = client->writerSchema({settings, "s", Schema(), {{"import", Schema()}}});
+    const auto found = client->writerSchema(
+        {.settings = settings, .subject = "s", .schema = Schema(), .imports = {{"import", Schema()}}});
     if (found) static_cast<void>(SchemaTag::of((*found)->registered, settings.form, {}));
   } else if (choice == 4) {
     static_cast<void>(call.subjects() && call.remove("s", {}, false) && call.compatibility("s"));

@@ -40,7 +40,10 @@ void attackClient(std::string_view first, std::string_view second) {
 
 void run(BytesView input) {
   static const auto kPlain = security::plainServer({"M", {{"user_user", security::randomNonce()}}});
-  static const security::ScramCredential kStored{"salt", security::randomBytes(32), security::randomBytes(32), 4096};
+  static const security::ScramCredential kStored{.salt = "salt",
+                                                 .storedKey = security::randomBytes(32),
+                                                 .serverKey = security::randomBytes(32),
+                                                 .iterations = 4096};
   static const auto kScram =
       security::scramServer(security::Hash::Sha256, [](const std::string&) { return kStored; }, [] { return "b"; });
   const std::string_view text = asText(input);

@@ -22,7 +22,12 @@ class RecordsList : public ClientTest {
     std::vector<Seen> seen;
     eventually("all records are read", [&] {
       for (const auto& record : consumer.poll(100ms)) {
-        Seen one{record.key, record.value, {}, record.offset, record.timestamp, record.timestampType};
+        Seen one{.key = record.key,
+                 .value = record.value,
+                 .headers = {},
+                 .offset = record.offset,
+                 .timestamp = record.timestamp,
+                 .timestampType = record.timestampType};
         for (const Header& header : record.headers) {
           one.headers.emplace_back(header.key,
                                    header.value ? std::optional(std::string(asText(*header.value))) : std::nullopt);

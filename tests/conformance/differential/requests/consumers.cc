@@ -259,7 +259,10 @@ void transact(Peer& peer, protocol::TxnOffsetCommitRequest request, std::int16_t
   request.producerEpoch = producer.producerEpoch;
   const bool addsImplicitly = version >= 5;
   if (!addsImplicitly)
-    (void)peer.call(protocol::AddOffsetsToTxnRequest{id, producer.producerId, producer.producerEpoch, request.groupId},
+    (void)peer.call(protocol::AddOffsetsToTxnRequest{.transactionalId = id,
+                                                     .producerId = producer.producerId,
+                                                     .producerEpoch = producer.producerEpoch,
+                                                     .groupId = request.groupId},
                     3);
   peer.send(kControl, request, version);
   peer.send(kControl,
@@ -267,7 +270,10 @@ void transact(Peer& peer, protocol::TxnOffsetCommitRequest request, std::int16_t
                 .groupId = request.groupId, .topics = {{{peer.name("t1"), {0, 1}}}}, .requireStable = true},
             7);
   peer.awaitResponses(kControl);
-  (void)peer.call(protocol::EndTxnRequest{id, producer.producerId, producer.producerEpoch, commits},
+  (void)peer.call(protocol::EndTxnRequest{.transactionalId = id,
+                                          .producerId = producer.producerId,
+                                          .producerEpoch = producer.producerEpoch,
+                                          .committed = commits},
                   addsImplicitly ? 5 : 4);
   (void)initProducer(peer);
 }
@@ -506,7 +512,12 @@ Step ConsumerSteps::commitInTransaction() {
           request.memberId = idOf(peer, who, how);
           request.groupInstanceId = who.instance;
         }
-        request.topics.push_back({peer.name("t1"), topicId(peer, "t1"), {{partition, offset, -1, "note"}}});
+        request.topics.push_back({peer.name("t1"),
+                                  topicId(peer, "t1"),
+                                  {{.partitionIndex = partition,
+                                    .committedOffset = offset,
+                                    .committedLeaderEpoch = -1,
+                                    .committedMetadata = "note"}}});
         transact(peer, std::move(request), version, commits);
       }};
 }

@@ -71,7 +71,9 @@ Outcome Runner::run(const Suite& suite, const std::vector<Step>& steps) {
       const Verdict verdict = checkResponse(suite, our, their, label);
       if (verdict == Verdict::Same) continue;
       decided = verdict != Verdict::Undecided;
-      if (decided) outcome.difference = Difference{label.first, i, printed(our, label), printed(their, label)};
+      if (decided)
+        outcome.difference =
+            Difference{.step = label.first, .during = i, .ours = printed(our, label), .kafkas = printed(their, label)};
       break;
     }
   }

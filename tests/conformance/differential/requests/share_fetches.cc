@@ -220,7 +220,12 @@ void toggleTransaction(Peer& peer, std::size_t records, bool commits) {
   const std::string id = peer.name("writer");
   if (peer.numbers.erase("open") > 0) {
     const auto epoch = static_cast<std::int16_t>(peer.numbers["producer epoch"]);
-    peer.note(peer.call(protocol::EndTxnRequest{id, peer.numbers["producer"], epoch, commits}, 5).errorCode);
+    peer.note(peer.call(protocol::EndTxnRequest{.transactionalId = id,
+                                                .producerId = peer.numbers["producer"],
+                                                .producerEpoch = epoch,
+                                                .committed = commits},
+                        5)
+                  .errorCode);
     (void)initProducer(peer);
     peer.numbers["skips"] = 2;
     return;

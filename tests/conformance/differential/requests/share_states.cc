@@ -48,13 +48,19 @@ class StateSteps {
   std::int64_t startOffset() { return chance_.percent(20) ? -1 : time_ / 5 + chance_.between(0, 3); }
 
   protocol::WriteShareGroupStateRequest::PartitionData update() {
-    protocol::WriteShareGroupStateRequest::PartitionData data{0, epoch(), epoch(), startOffset(),
-                                                              chance_.version(0, 5)};
+    protocol::WriteShareGroupStateRequest::PartitionData data{.partition = 0,
+                                                              .stateEpoch = epoch(),
+                                                              .leaderEpoch = epoch(),
+                                                              .startOffset = startOffset(),
+                                                              .deliveryCompleteCount = chance_.version(0, 5)};
     std::int64_t last = chance_.between(-1, 12);
     for (auto left = chance_.between(0, 3); left > 0; --left) {
       const std::int64_t first = last + chance_.between(1, 3);
       last = first + chance_.between(0, 6);
-      data.stateBatches.push_back({first, last, chance_.oneOf<std::int8_t>({0, 0, 2, 3, 4}), chance_.version(1, 3)});
+      data.stateBatches.push_back({.firstOffset = first,
+                                   .lastOffset = last,
+                                   .deliveryState = chance_.oneOf<std::int8_t>({0, 0, 2, 3, 4}),
+                                   .deliveryCount = chance_.version(1, 3)});
     }
     return data;
   }

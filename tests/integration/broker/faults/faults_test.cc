@@ -28,7 +28,11 @@ class FaultTest : public ClusterTest {
   }
   auto create(const std::string& topic, std::vector<std::int32_t> replicas = {1},
               const std::string& clientId = "test") {
-    return send(1, CreateTopicsRequest{{{topic, -1, -1, {{0, std::move(replicas)}}}}}, clientId);
+    return send(
+        1,
+        CreateTopicsRequest{
+            {{.name = topic, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, std::move(replicas)}}}}},
+        clientId);
   }
   static ErrorCode errorOf(const Call<CreateTopicsRequest>& call) { return call.get().topics.at(0).errorCode; }
   auto describe(int node, const std::string& topic) {

@@ -18,7 +18,15 @@ class ExpireMembers : public ClusterTest {
     node = cluster().coordinator("g");
   }
   auto join(const std::string& client, const std::string& memberId, std::optional<std::string> instance = {}) {
-    return send(node, protocol::JoinGroupRequest{"g", 600'000, 600'000, memberId, instance, "test", {{"p"}}}, client);
+    return send(node,
+                protocol::JoinGroupRequest{.groupId = "g",
+                                           .sessionTimeoutMs = 600'000,
+                                           .rebalanceTimeoutMs = 600'000,
+                                           .memberId = memberId,
+                                           .groupInstanceId = instance,
+                                           .protocolType = "test",
+                                           .protocols = {{"p"}}},
+                client);
   }
   std::string newId(const std::string& client) { return join(client, "").get().memberId; }
   auto describe() { return send(node, protocol::DescribeGroupsRequest{{"g"}}).get().groups.at(0); }
@@ -27,7 +35,8 @@ class ExpireMembers : public ClusterTest {
     while (describe().members.size() != count) ASSERT_LT(systemClock().now(), deadline);
   }
   auto heartbeat(const std::string& client, std::int32_t epoch) {
-    protocol::ConsumerGroupHeartbeatRequest request{"g", client, epoch, client};
+    protocol::ConsumerGroupHeartbeatRequest request{
+        .groupId = "g", .memberId = client, .memberEpoch = epoch, .instanceId = client};
     request.rebalanceTimeoutMs = 600'000;
     request.subscribedTopicNames = {{"t"}};
     request.topicPartitions.emplace();
@@ -50,7 +59,12 @@ TEST_F(ExpireMembers, RemovesStaticParkedAndPendingMembers) {
   const auto rejoined = join("a", leader, "instance");
   const auto joined = join("b-2", spared).get();
   ASSERT_EQ(joined.errorCode, ErrorCode::None);
-  const auto sync = send(node, protocol::SyncGroupRequest{"g", joined.generationId, spared, {}, "test", "p"});
+  const auto sync = send(node, protocol::SyncGroupRequest{.groupId = "g",
+                                                          .generationId = joined.generationId,
+                                                          .memberId = spared,
+                                                          .groupInstanceId = {},
+                                                          .protocolType = "test",
+                                                          .protocolName = "p"});
   EXPECT_TRUE(sync.isStalled());
   newId("c");
   cluster().expireMembers("g");

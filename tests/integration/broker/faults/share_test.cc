@@ -332,7 +332,11 @@ TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
   Admin admin(embedded->clientConfig());
   const auto deleted = admin.deleteShareGroups({"g"});
   cluster().awaitHeld("DeleteShareGroupState");
-  const protocol::ShareGroupHeartbeatRequest join{"g", "member", 0, {}, std::vector<std::string>{"jobs"}};
+  const protocol::ShareGroupHeartbeatRequest join{.groupId = "g",
+                                                  .memberId = "member",
+                                                  .memberEpoch = 0,
+                                                  .rackId = {},
+                                                  .subscribedTopicNames = std::vector<std::string>{"jobs"}};
   EXPECT_EQ(send(node, join).get().errorCode, ErrorCode::CoordinatorLoadInProgress);
   cluster().heal();
   EXPECT_NO_THROW(deleted.values.at("g").get());
