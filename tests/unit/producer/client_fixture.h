@@ -58,9 +58,13 @@ class RespondingNetwork final : public client::NetworkClient {
     if (auto* id = dynamic_cast<client::TypedCall<protocol::InitProducerIdRequest>*>(call.get())) {
       protocol::InitProducerIdResponse response;
       response.producerId = 5;
-      return id->succeed(std::move(response));
+      id->succeed(std::move(response));
+      return;
     }
-    if (hold) return held_.push_back(std::move(call));
+    if (hold) {
+      held_.push_back(std::move(call));
+      return;
+    }
     ++requests;
     auto& produce = dynamic_cast<client::TypedCall<protocol::ProduceRequest>&>(*call);
     protocol::ProduceResponse response;

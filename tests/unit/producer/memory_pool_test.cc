@@ -157,7 +157,9 @@ TEST(MemoryPool, ReusesMostRecentlyReleasedChunkOfSuitableSize) {
     const auto a = pool->overdraw(10);
     const auto b = pool->overdraw(10);
     const auto c = pool->overdraw(100);
-    large = (first = a.bytes.get(), last = b.bytes.get(), c.bytes.get());
+    first = a.bytes.get();
+    last = b.bytes.get();
+    large = c.bytes.get();
   }
   const auto small = pool->overdraw(10);
   EXPECT_EQ(small.bytes.get(), first) << "should reuse the most recently released memory";

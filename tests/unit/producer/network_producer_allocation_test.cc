@@ -115,7 +115,8 @@ class StarvedSender : public SenderHarness {
 
   /// Queues a batch for each partition, then runs `step`, which must call starve() once.
   void expectAllResultsAfter(const std::function<void()>& step) {
-    for (failing_ = 0, hasFailed_ = true; hasFailed_; ++failing_) {
+    hasFailed_ = true;
+    for (failing_ = 0; hasFailed_; ++failing_) {
       ASSERT_LT(failing_, 500);
       start(std::vector<client::NodeId>(kPartitions, 1));
       respondToProducerId();

@@ -28,7 +28,10 @@ class ProducerOnALoop : public ::testing::Test {
     producer.emplace(
         std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
     Error refused;
-    while (!(refused = producer->trySend(record, noting(sent)))) ++sent;
+    while (!refused) {
+      refused = producer->trySend(record, noting(sent));
+      if (!refused) ++sent;
+    }
     EXPECT_EQ(refused.code(), ErrorCode::WouldBlock);
   }
   SendCallback noting(int number) {
@@ -44,7 +47,10 @@ class ProducerOnALoop : public ::testing::Test {
   }
   void startPendingCalls() {
     producer->whenWritable(fulfilling(writable));
-    for (int i = 0; i < 100; ++i) detail::SendAccess::sendWhenRoom(*producer, record, noting(sent++));
+    for (int i = 0; i < 100; ++i) {
+      detail::SendAccess::sendWhenRoom(*producer, record, noting(sent));
+      ++sent;
+    }
     producer->flushAsync(fulfilling(flushed));
   }
 

@@ -112,7 +112,7 @@ class AwaitedBatches : public SenderHarness {
       return queue.batches.back()->order;
     };
     const bool isFirst = queue.addWaiter(lastOrder());
-    while (--threads > 0) EXPECT_FALSE(queue.addWaiter(lastOrder()));
+    for (int i = 1; i < threads; ++i) EXPECT_FALSE(queue.addWaiter(lastOrder()));
     if (isFirst) sender->drive();
   }
 };

@@ -14,7 +14,8 @@ using protocol::ListOffsetsRequest;
 class Growth : public SenderHarness {
  protected:
   Growth() {
-    settings.adaptsBatchSize = settings.reservesIncrementally = true;
+    settings.adaptsBatchSize = true;
+    settings.reservesIncrementally = true;
     settings.linger = 5ms;
   }
 
@@ -29,7 +30,10 @@ class Growth : public SenderHarness {
   }
   /// Appends records while the sender does not run.
   void fill(int records, std::int32_t partition = 0) {
-    for (int i = 0; i < records; ++i) ASSERT_TRUE(append(valueOf(sent++), partition));
+    for (int i = 0; i < records; ++i) {
+      ASSERT_TRUE(append(valueOf(sent), partition));
+      ++sent;
+    }
   }
   Taken sendAll(int records) {
     fill(records);
@@ -54,13 +58,17 @@ class Growth : public SenderHarness {
         refuse(std::move(taken), ErrorCode::MessageTooLarge);
         continue;
       }
-      for (const std::string& value : values) EXPECT_EQ(value, valueOf(stored++));
+      for (const std::string& value : values) {
+        EXPECT_EQ(value, valueOf(stored));
+        ++stored;
+      }
       succeed(std::move(taken), 1 + stored - count);
     }
     return sizes;
   }
   [[nodiscard]] std::ptrdiff_t resultsEndingIn(std::string_view end) const {
-    return std::count_if(results.begin(), results.end(), [end](const std::string& one) { return one.ends_with(end); });
+    return std::count_if(results.begin(), results.end(),
+                         [end](const std::string& result) { return result.ends_with(end); });
   }
   /// A batch of 40 records loses its response and is then too large. Its first part is out of order.
   void loseResponseAndLowerLimit() {
@@ -164,7 +172,10 @@ TEST_F(Growth, ABacklogLeavesInBatchesThatQuadrupleUpToTheRequestSize) {
 TEST_F(Growth, ABatchIsSentAtBatchSizeUnlessARequestHasJustLeft) {
   open();
   const auto sendBatchSize = [this] {
-    for (int i = 0; i < 17; ++i) send(valueOf(sent++));
+    for (int i = 0; i < 17; ++i) {
+      send(valueOf(sent));
+      ++sent;
+    }
   };
   sendBatchSize();
   succeed(take());
@@ -227,7 +238,8 @@ TEST_F(Growth, WithoutIdempotenceOnlyABacklogGrowsAndNothingOvertakesIt) {
     succeed(std::move(usual));
   }
   Taken grown = take();
-  send(valueOf(sent++));
+  send(valueOf(sent));
+  ++sent;
   advance(100ms);
   ASSERT_EQ(waiting(), 0U);
   refuse(std::move(grown), ErrorCode::MessageTooLarge);

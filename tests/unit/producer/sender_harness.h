@@ -85,7 +85,7 @@ class SenderHarness : public ::testing::Test {
     metadata.setTopic("t", leaders);
   }
   void TearDown() override {
-    for (Taken& one : lookedAt_) one.fail(ErrorCode::Closed);
+    for (Taken& request : lookedAt_) request.fail(ErrorCode::Closed);
     while (!network.pending().empty())
       network.disconnect(network.pending().front().node, client::Channel::General, ErrorCode::Closed);
   }
@@ -171,10 +171,10 @@ class SenderHarness : public ::testing::Test {
       topicResponse.name = topic.name;
       topicResponse.topicId = topic.topicId;
       for (const auto& partition : topic.partitionData) {
-        auto& one = topicResponse.partitionResponses.emplace_back();
-        one.index = partition.index;
-        one.errorCode = error;
-        one.baseOffset = error == ErrorCode::None ? baseOffset : -1;
+        auto& partitionResponse = topicResponse.partitionResponses.emplace_back();
+        partitionResponse.index = partition.index;
+        partitionResponse.errorCode = error;
+        partitionResponse.baseOffset = error == ErrorCode::None ? baseOffset : -1;
       }
     }
     return response;

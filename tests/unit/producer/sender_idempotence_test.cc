@@ -111,7 +111,8 @@ TEST_F(IdempotentSender, RetriesAllBatchesInOrderAfterLostConnection) {
     const SentBatch batch = only(request);
     EXPECT_EQ(batch.sequence, offset);
     order.push_back(batch.values[0]);
-    succeed(std::move(request), offset++);
+    succeed(std::move(request), offset);
+    ++offset;
     advance(2s);
   }
   EXPECT_EQ(order, (Strings{"a", "b", "c", "d", "e", "f"}));

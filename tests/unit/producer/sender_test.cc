@@ -123,7 +123,10 @@ TEST_F(Sender, LetsSmallBatchesGrowWhileRequestsQueueAtTheBroker) {
   send("b");
   ASSERT_EQ(waiting(), 1U);
   std::size_t more = 0;
-  while (waiting() == 1 + more && more < 3) send("c" + std::to_string(more++));
+  while (waiting() == 1 + more && more < 3) {
+    send("c" + std::to_string(more));
+    ++more;
+  }
   ASSERT_LE(waiting(), 2U) << "should have one request in flight, occasionally two";
   const std::size_t inFlight = waiting();
   send(std::string(900, 'x'), 1);

@@ -30,7 +30,8 @@ class Partitioning : public ::testing::Test {
     for (std::size_t i = 0; i < leaders.size(); ++i) {
       metadata.partitions.push_back({.partition = static_cast<std::int32_t>(i), .leader = leaders[i]});
     }
-    topic.apply(metadata, ++version_);
+    ++version_;
+    topic.apply(metadata, version_);
   }
   std::int32_t appendSticky(std::size_t bytes) {
     const std::vector<std::byte> value(bytes);
@@ -161,7 +162,8 @@ TEST_F(Partitioning, PrefersAvailablePartitionsWithLeaderInProducersRack) {
   for (int i = 0; i < 11000; ++i) ++counts[nextStickyPartition(*topic.table.load(), true, *random)];
   EXPECT_EQ(counts.size(), 2U);
   EXPECT_NEAR(counts[3], 1000, 200) << "queue length should also matter within the rack";
-  topic.queues[1]->hints.slow = topic.queues[3]->hints.slow = true;
+  topic.queues[1]->hints.slow = true;
+  topic.queues[3]->hints.slow = true;
   for (int i = 0; i < 100; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), true, *random) % 2, 0);
 }
 

@@ -93,7 +93,8 @@ class Transactions : public SenderHarness {
   }
   /// A grown batch of 40 records times out. Returns its first part.
   Taken splitAfterTimeout() {
-    settings.adaptsBatchSize = settings.reservesIncrementally = true;
+    settings.adaptsBatchSize = true;
+    settings.reservesIncrementally = true;
     open(2);
     produce();
     for (int i = 0; i < 40; ++i) append(std::string(1000, 'x'));

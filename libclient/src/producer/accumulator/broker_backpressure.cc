@@ -35,7 +35,8 @@ bool BrokerBackpressure::awaitResponses() {
   for (TimePoint now = systemClock().now(); now < deadline; now = systemClock().now()) {
     if (responded_.waitUntil(mutex_, std::min<TimePoint>(deadline, now + kPollInterval), ended)) return true;
   }
-  return isFlowing_ = ended();
+  isFlowing_ = ended();
+  return isFlowing_;
 }
 
 }  // namespace klamm::producer

@@ -123,7 +123,8 @@ MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
   isIdle_ = false;
   std::vector<Chunk>& similar = chunks_[static_cast<std::size_t>(std::bit_width(bytes))];
   const auto end = std::next(similar.rbegin(), std::min(std::ssize(similar), kMaxChunksSearched));
-  const auto last = std::find_if(similar.rbegin(), end, [bytes](const Chunk& one) { return one.capacity >= bytes; });
+  const auto last =
+      std::find_if(similar.rbegin(), end, [bytes](const Chunk& spare) { return spare.capacity >= bytes; });
   if (last == end) {
     makeRoom(bytes);
     return {.capacity = bytes};
@@ -232,7 +233,10 @@ void MemoryPool::makeRoom(std::size_t bytes) noexcept {
       available_, std::max(kSpareBytes, static_cast<std::int64_t>(unused_) - static_cast<std::int64_t>(bytes)));
   const auto isOver = [&]() KLAMM_REQUIRES(mutex_) { return static_cast<std::int64_t>(unused_) > kept; };
   for (auto similar = chunks_.rbegin(); similar != chunks_.rend() && isOver(); ++similar) {
-    for (; !similar->empty() && isOver(); similar->pop_back()) unused_ -= similar->back().capacity;
+    while (!similar->empty() && isOver()) {
+      unused_ -= similar->back().capacity;
+      similar->pop_back();
+    }
   }
 }
 

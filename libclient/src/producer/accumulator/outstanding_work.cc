@@ -21,7 +21,9 @@ void OutstandingWork::end(std::uint64_t generation) {
   const MutexLock lock(mutex_);
   const auto at = counts_.find(generation);
   KLAMM_CHECK(at != counts_.end() && at->second != 0);
-  if (at == counts_.end() || --at->second != 0) return;
+  if (at == counts_.end()) return;
+  --at->second;
+  if (at->second != 0) return;
   // Keep the current generation's entry, which will soon be needed again.
   if (generation != current_) counts_.erase(at);
   if (waiting_ != 0) changed_.notifyAll();

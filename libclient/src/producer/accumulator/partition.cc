@@ -33,13 +33,15 @@ bool BatchQueue::addWaiter(std::uint64_t order) {
   const SpinGuard guard(lock);
   if (batches.empty() || batches.back()->order != order || !batches.back()->is(BatchState::Open)) return false;
   if (batches.size() == 1) isAwaited.store(true);
-  return ++batches.back()->waiters == 1;
+  ++batches.back()->waiters;
+  return batches.back()->waiters == 1;
 }
 
 void BatchQueue::insertInOrder(std::unique_ptr<Batch>&& batch) {
   const auto at =
       std::find_if(batches.begin(), batches.end(), [&](const auto& other) { return other->order > batch->order; });
-  *batches.insert(at, nullptr) = std::move(batch);
+  const auto slot = batches.insert(at, nullptr);
+  *slot = std::move(batch);
 }
 
 bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {

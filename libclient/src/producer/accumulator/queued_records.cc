@@ -1,6 +1,7 @@
 #include "producer/accumulator/queued_records.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/check.h"
@@ -12,7 +13,8 @@ void copyInto(QueuedRecord& queued, const Topic& topic, const detail::BytesRecor
   const std::string_view key = original.key ? asText(*original.key) : std::string_view();
   const std::string_view value = original.value ? asText(*original.value) : std::string_view();
   queued.keyAndValue.reserve(key.size() + value.size());
-  const BytesView both = asBytes(queued.keyAndValue.append(key).append(value));
+  queued.keyAndValue.append(key).append(value);
+  const BytesView both = asBytes(queued.keyAndValue);
   queued.headers = HeaderList(original.headers);
   // Field by field, so that no pointer into the caller's memory survives.
   queued.record = {.topic = topic.name, .partition = original.partition, .timestamp = original.timestamp};
@@ -60,7 +62,8 @@ bool QueuedRecords::takeRoom(const Topic& topic, QueuedRecord& record, std::size
   if (at != queues_.end() && !at->second.records.back().hadRoom) return false;
   const std::size_t share = std::min(batchBytes + sizeof(QueuedRecord), bufferMemory_);
   if (bytes() != 0 && bytes() + share > bufferMemory_ / 4) return false;
-  if (record.reservation.emplace(pool_, share).isGranted())
+  record.reservation.emplace(pool_, share);
+  if (record.reservation->isGranted())
     record.share = share;
   else
     record.reservation.reset();
@@ -94,7 +97,9 @@ void QueuedRecords::visit(Topic& topic, const std::function<VisitAction(QueuedRe
     const MutexLock lock(mutex_);
     if (action == VisitAction::Skip) ++at;
     if (action == VisitAction::Remove) {
-      gone.splice(gone.end(), *records, at++);
+      const auto next = std::next(at);
+      gone.splice(gone.end(), *records, at);
+      at = next;
       ++removed_;
     }
     if (at == records->end()) topic.heldFrom = heldFrom;  // otherwise it may stay too low until the next visit

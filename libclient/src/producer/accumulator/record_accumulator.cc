@@ -84,7 +84,7 @@ BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table,
   if (batch == nullptr || !hasRoom(*batch, size.record) || !batch->builder.hasMemoryFor(size.record) ||
       !write(queue, *batch, record, size, callback)) [[unlikely]]
     return {};
-  return appended(queue, *batch, partition < 0, size.record, MemoryChange::Same);
+  return finishAppend(queue, *batch, partition < 0, size.record, MemoryChange::Same);
 }
 
 Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, std::int32_t partition,
@@ -115,20 +115,21 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
       if (batch != nullptr && !hasRoom(*batch, size.record)) batch = nullptr;
       const bool fits = batch != nullptr && batch->builder.hasMemoryFor(size.record);
       if (fits || spare.capacity >= needed) {
-        const MemoryChange memory = fits               ? MemoryChange::Same
-                                    : batch != nullptr ? MemoryChange::Extended
-                                                       : MemoryChange::NewBatch;
-        if (memory == MemoryChange::Extended) batch->builder.extend(std::move(spare));
-        if (memory == MemoryChange::NewBatch) {
+        MemoryChange memory = MemoryChange::Same;
+        if (batch == nullptr) {
+          memory = MemoryChange::NewBatch;
           if (!record.timestamp) size.timestamp = clock_.wallMillis();
           batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses, queued);
           if (batch == nullptr) return fail(refusal());
+        } else if (!fits) {
+          memory = MemoryChange::Extended;
+          batch->builder.extend(std::move(spare));
         }
         if (!write(queue, *batch, record, size, callback))
           return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
         if (record.future != nullptr) record.future->setBatch(queue, batch->order);
         if (queued != nullptr) outstanding_.backdate(batch->generation, queued->generation);
-        return appended(queue, *batch, partition < 0, size.record, memory);
+        return finishAppend(queue, *batch, partition < 0, size.record, memory);
       }
       wanted = std::max(needed, limitChunk(chunkSize(queue, batch)));
     }
@@ -246,8 +247,8 @@ Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory
   return queue.batches.back().get();
 }
 
-RecordAccumulator::AppendResult RecordAccumulator::appended(BatchQueue& queue, Batch& batch, bool sticky,
-                                                            std::size_t bytes, MemoryChange memory) {
+RecordAccumulator::AppendResult RecordAccumulator::finishAppend(BatchQueue& queue, Batch& batch, bool sticky,
+                                                                std::size_t bytes, MemoryChange memory) {
   const bool newBatch = memory == MemoryChange::NewBatch;
   AppendResult result{.newBatch = newBatch, .queue = &queue};
   const bool fills = !batch.isFilled && estimatedSize(batch) >= settings_.batchSize;
@@ -285,7 +286,7 @@ bool RecordAccumulator::compressFilled(BatchQueue& queue) {
   }
   const SpinGuard guard(queue.lock);
   const auto at = std::find_if(queue.batches.begin(), queue.batches.end(),
-                               [order](const auto& one) { return one->order == order; });
+                               [order](const auto& batch) { return batch->order == order; });
   if (at == queue.batches.end()) return false;  // it has expired, or the producer was closed
   (*at)->builder = std::move(builder);
   (*at)->moveTo(BatchState::Queued);
@@ -297,13 +298,13 @@ Status RecordAccumulator::compress(record::BatchBuilder& builder) {
   const auto exchange = [&](bool isFull) {  // with the first slot that is full, or empty
     const MutexLock lock(scratchMutex_);
     const auto slot = std::find_if(scratch_.begin(), scratch_.end(),
-                                   [isFull](const auto& one) { return (one.output.capacity() != 0) == isFull; });
+                                   [isFull](const auto& kept) { return (kept.output.capacity() != 0) == isFull; });
     if (slot != scratch_.end()) std::swap(*slot, scratch);
   };
-  exchange(true);
+  exchange(/*isFull=*/true);
   const auto source = [this](std::size_t bytes) { return pool_->overdraw(bytes); };
   Status status = builder.compress(settings_.compression, source, scratch);
-  if (scratch.isWorthKeeping()) exchange(false);
+  if (scratch.isWorthKeeping()) exchange(/*isFull=*/false);
   return status;
 }
 
@@ -375,7 +376,10 @@ void RecordAccumulator::markChanged(BatchQueue& queue) {
 void RecordAccumulator::list(BatchQueue& queue) noexcept {
   const MutexLock lock(inboxMutex_);
   KLAMM_CHECK(inboxLast_ != &queue);
-  (inboxLast_ != nullptr ? inboxLast_->nextListed : inboxFirst_) = &queue;
+  if (inboxLast_ != nullptr)
+    inboxLast_->nextListed = &queue;
+  else
+    inboxFirst_ = &queue;
   inboxLast_ = &queue;
   queue.nextListed = nullptr;
   ++inboxSize_;
@@ -386,9 +390,10 @@ void RecordAccumulator::takeInbox(std::vector<BatchQueue*>& into) {
   const MutexLock lock(inboxMutex_);
   makeRoom(into, inboxSize_);
   const std::size_t expected = into.size() + inboxSize_;
-  for (BatchQueue* one = inboxFirst_; one != nullptr; one = one->nextListed) into.push_back(one);
+  for (BatchQueue* queue = inboxFirst_; queue != nullptr; queue = queue->nextListed) into.push_back(queue);
   KLAMM_CHECK(into.size() == expected);
-  inboxFirst_ = inboxLast_ = nullptr;
+  inboxFirst_ = nullptr;
+  inboxLast_ = nullptr;
   inboxSize_ = 0;
 }
 

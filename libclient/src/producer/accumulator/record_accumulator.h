@@ -134,8 +134,8 @@ class RecordAccumulator {
   [[nodiscard]] Batch* addBatch(BatchQueue& queue, record::BatchMemory memory, bool hasCallback,
                                 std::optional<unsigned> pauses, const QueuedRecord* queued) KLAMM_REQUIRES(queue.lock);
   enum class MemoryChange : std::uint8_t { Same, Extended, NewBatch };
-  [[nodiscard]] AppendResult appended(BatchQueue& queue, Batch& batch, bool sticky, std::size_t bytes,
-                                      MemoryChange memory) KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] AppendResult finishAppend(BatchQueue& queue, Batch& batch, bool sticky, std::size_t bytes,
+                                          MemoryChange memory) KLAMM_REQUIRES(queue.lock);
   void noteSticky(Topic& topic, BatchQueue& queue, std::size_t bytes, bool batchEnds) KLAMM_REQUIRES(queue.lock);
   /// Returns how much memory to take for `batch`, or for a new batch if that is null.
   [[nodiscard]] std::size_t chunkSize(const BatchQueue& queue, const Batch* batch) const KLAMM_REQUIRES(queue.lock);

@@ -62,7 +62,7 @@ class SendState {
   }
 
   void complete(const RecordMetadata& sent, const Error& error) noexcept KLAMM_EXCLUDES(mutex_);
-  /// Fails the future of a callback that never ran. Logs nothing, because send() has thrown or a mock has dropped it.
+  /// Fails the future of a callback that never ran. Logs nothing, because send() has thrown.
   void abandon() noexcept;
   [[nodiscard]] bool isReady() const noexcept { return isReady_.load(std::memory_order_acquire); }
   /// Returns false on timeout.
@@ -71,7 +71,7 @@ class SendState {
   [[nodiscard]] RecordMetadata read();
 
  private:
-  std::shared_ptr<producer::FutureLink> link_;  ///< null with a mock
+  std::shared_ptr<producer::FutureLink> link_;  ///< null until setProducer()
   producer::BatchQueue* queue_ = nullptr;
   std::uint64_t order_ = 0;
   std::atomic<bool> wasAwaited_ = false;

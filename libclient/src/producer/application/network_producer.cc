@@ -214,7 +214,10 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
   if (transactions_ != nullptr) {
     const bool paused = accumulator_.pauseCount() != pauses;
     const bool isClosing = error.code() == ErrorCode::Closed;  // close() must still be able to abort
-    if (!paused && !isClosing && transactions_->onRecordFailed(error, false)) error = error.asFatal();
+    if (!paused && !isClosing) {
+      const bool isFatal = transactions_->onRecordFailed(error, /*leavesGap=*/false);
+      if (isFatal) error = error.asFatal();
+    }
     sender_.driveOrDefer();  // a commit may have counted the batch that was refused
     if (paused) return transactions_->sendError();
   }
@@ -234,8 +237,9 @@ bool NetworkProducer::queuesInCallback(const detail::BytesRecord& record, const 
 
 Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
                                SendMode mode, const Error& refusal) {
-  if (mode == SendMode::Block ? !queuesInCallback(record, refusal) : refusal.code() != ErrorCode::WouldBlock)
-    return refusal;
+  const bool couldWait =
+      mode == SendMode::Block ? queuesInCallback(record, refusal) : refusal.code() == ErrorCode::WouldBlock;
+  if (!couldWait) return refusal;
   if (mode == SendMode::Refuse) {
     const Error denial = refused_.takeDenial(record.topic);
     return denial ? denial : refusal;
@@ -262,7 +266,7 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
       else
         refused_.whenSatisfied(refused, deadline, report);
     };
-    waits_.add({[] { return true; }, deadline, start});  // moves to the I/O thread
+    waits_.add({.condition = [] { return true; }, .deadline = deadline, .then = start});  // moves to the I/O thread
   });
 }
 
@@ -299,7 +303,12 @@ Metrics NetworkProducer::metrics() const {
 
 std::unique_ptr<TransactionDriver> NetworkProducer::makeTransactions(Random& random) {
   if (!settings_.transactionalId) return nullptr;
-  const auto drive = [this] { client_->loop().runsHere() ? sender_.drive() : sender_.driveOrDefer(); };
+  const auto drive = [this] {
+    if (client_->loop().runsHere())
+      sender_.drive();
+    else
+      sender_.driveOrDefer();
+  };
   return std::make_unique<TransactionDriver>(accumulator_, client_->network(), client_->coordinators(), clock_, random,
                                              drive, client_->log());
 }
@@ -355,8 +364,9 @@ void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr
   }
   sender_.driveOrDefer();
   try {
-    waits_.add({[this] { return transactions_->hasResult(); }, clock_.now() + settings_.maxBlock,
-                [this, call, done](bool) { done(transactions_->endCall(call)); }});
+    waits_.add({.condition = [this] { return transactions_->hasResult(); },
+                .deadline = clock_.now() + settings_.maxBlock,
+                .then = [this, call, done](bool) { done(transactions_->endCall(call)); }});
   } catch (const std::bad_alloc&) {  // as after a timeout, the application repeats the call
     done(transactions_->endCall(call));
   }
@@ -387,8 +397,10 @@ Error NetworkProducer::flushAsync(Millis timeout, DoneCallback callback) {
 void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)> then) {
   const auto noLinger = std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
   OutstandingWork& records = accumulator_.outstanding();
-  waits_.add({[&records, noLinger, next = records.nextGeneration()] { return records.hasFinished(next); }, deadline,
-              std::move(then)});
+  const std::uint64_t next = records.nextGeneration();
+  waits_.add({.condition = [&records, noLinger, next] { return records.hasFinished(next); },
+              .deadline = deadline,
+              .then = std::move(then)});
   sender_.driveOrDefer();
 }
 
@@ -411,7 +423,11 @@ Error NetworkProducer::close(Millis timeout) {
   const detail::CancellationGuard noCancel;
   if (!owningProcess_.isCurrent()) return {};  // an exiting child must not send its parent's records
   if (Error error = beginClose(timeout)) return error;
-  if (client_->loop().runsHere()) return std::exchange(isClosedByCallback_, true) ? Error() : closeAsync(Millis(0), {});
+  if (client_->loop().runsHere()) {
+    if (isClosedByCallback_) return {};
+    isClosedByCallback_ = true;
+    return closeAsync(Millis(0), {});
+  }
   {
     const MutexLock lock(closeMutex_);
     if (closed_) return {};
@@ -425,7 +441,8 @@ Error NetworkProducer::close(Millis timeout) {
   const TimePoint lastDeadline = std::min(deadline, clock_.now() + lastRequestTimeout());
   if (transactions_ != nullptr) transactions_->close(lastDeadline);
   sender_.sendLastRequests(lastDeadline);
-  sender_.lastRequests().waitForOlderThan(sender_.lastRequests().nextGeneration(), lastDeadline);
+  const std::uint64_t afterRequests = sender_.lastRequests().nextGeneration();
+  sender_.lastRequests().waitForOlderThan(afterRequests, lastDeadline);
   const MutexLock lock(closeMutex_);
   if (!std::exchange(closed_, true)) end();
   return {};
@@ -455,14 +472,16 @@ void NetworkProducer::closeAfterRecords(TimePoint deadline) {
   };
   deadline = std::min(deadline, clock_.now() + lastRequestTimeout());
   sender_.sendLastRequests(deadline);
-  if (!sender_.lastRequests().empty())
-    return waits_.add({[this] { return sender_.lastRequests().empty(); }, deadline, finish});
+  if (!sender_.lastRequests().empty()) {
+    waits_.add({.condition = [this] { return sender_.lastRequests().empty(); }, .deadline = deadline, .then = finish});
+    return;
+  }
   if (transactions_ == nullptr || clock_.now() >= deadline) {
     finish(false);
     return;
   }
   transactions_->beginClose();
-  waits_.add({[this] { return !transactions_->inTransaction(); }, deadline, finish});
+  waits_.add({.condition = [this] { return !transactions_->inTransaction(); }, .deadline = deadline, .then = finish});
   sender_.drive();
 }
 
@@ -491,7 +510,8 @@ void NetworkProducer::end() {
   accumulator_.close();
   // Abort even if nothing is queued, because a concurrent send() may be adding a record.
   client_->loop().post([this] { abortRecords(); });
-  accumulator_.outstanding().waitForOlderThan(accumulator_.outstanding().nextGeneration(), TimePoint::max());
+  const std::uint64_t next = accumulator_.outstanding().nextGeneration();
+  accumulator_.outstanding().waitForOlderThan(next, TimePoint::max());
   client_->loop().post([this] {
     waits_.run();  // a commit must report that its outcome is unknown
     callbacks_.failAll(ErrorCode::Closed);

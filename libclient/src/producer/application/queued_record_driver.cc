@@ -45,11 +45,12 @@ void QueuedRecordDriver::appendAll() {
   }
   const bool beginsToWait = needsMemory && !noLinger_;
   if (beginsToWait) noLinger_.emplace(accumulator_);
-  if (needsMemory) bufferWatch_.start();
-  if (needsMemory)
+  if (needsMemory) {
+    bufferWatch_.start();
     alarm_.ringAt(clock_.now() + kMemoryPollInterval);
-  else
+  } else {
     noLinger_.reset();
+  }
   if (beginsToWait || queued.removed() != removed) sender_.drive();  // a flush or a transaction may be done
 }
 
@@ -79,7 +80,7 @@ bool QueuedRecordDriver::appendRecord(QueuedRecord& queued) {
   if (!queued.reservation || queued.reservation->isGranted()) {
     Error error;
     try {
-      const auto appended = appender_.append(queued.record, queued.callback, 0, /*mayBlock=*/false, &queued);
+      const auto appended = appender_.append(queued.record, queued.callback, /*pauses=*/0, /*mayBlock=*/false, &queued);
       if (appended && (appended->newBatch || appended->readyNow)) appender_.afterAppend(*appended);
       if (appended) return true;
       error = appended.error();
@@ -91,8 +92,8 @@ bool QueuedRecordDriver::appendRecord(QueuedRecord& queued) {
       return true;
     }
     // Wait in the same line as blocked threads and other topics, so that none of them starves.
-    if (queued.reservation.emplace(accumulator_.pool(), accumulator_.memoryFor(queued.record)).isGranted())
-      return appendRecord(queued);
+    queued.reservation.emplace(accumulator_.pool(), accumulator_.memoryFor(queued.record));
+    if (queued.reservation->isGranted()) return appendRecord(queued);
   }
   if (clock_.now() < queued.deadline) return false;
   failQueued(queued, noMemoryFor(queued.reservation->bytes()));
@@ -135,11 +136,15 @@ void QueuedRecordDriver::failLookup(Topic& topic, const Error& error, TimePoint 
                timedOut ? Error(error.code(), topics_.describeMissingTopic(topic.name, partition, error)) : error);
     return VisitAction::Remove;
   });
-  accumulator_.queued().removed() != removed ? sender_.driveOrDefer() : wakeIfQueued();
+  if (accumulator_.queued().removed() != removed)
+    sender_.driveOrDefer();
+  else
+    wakeIfQueued();
 }
 
 void QueuedRecordDriver::failQueued(QueuedRecord& queued, const Error& error) {
-  const bool isFatal = transactions_ != nullptr && transactions_->onRecordFailed(error, false);
+  bool isFatal = false;
+  if (transactions_ != nullptr) isFatal = transactions_->onRecordFailed(error, /*leavesGap=*/false);
   reportQueued(queued, isFatal ? error.asFatal() : error);
 }
 

@@ -105,8 +105,9 @@ void RecordAppender::wakeSender(const RecordAccumulator::AppendResult& appended)
   }
   // The I/O thread compresses. Application threads help when it falls behind.
   if (!appended.queue->awaitsResponse()) senderAlarm_.ringAt(clock_.now());
-  if (appended.newBatch && accumulator_.compressFilled(*appended.queue) && !appended.queue->awaitsResponse())
-    senderAlarm_.ringAt(clock_.now());
+  if (!appended.newBatch) return;
+  const bool isReady = accumulator_.compressFilled(*appended.queue);
+  if (isReady && !appended.queue->awaitsResponse()) senderAlarm_.ringAt(clock_.now());
 }
 
 void RecordAppender::applyBackpressure(const BatchQueue& queue) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "producer/sender/produce_request.h"
 #include "protocol/releases.h"
@@ -70,19 +71,19 @@ void BatchCompleter::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t
     if (batch.topicId != batch.queue.topic.id) idempotence_.onNewTopic(stateOf(batch.queue).sequences);
   }
   Completions& list = hasUnfinishedBatchBefore(stateOf(batch.queue), batch.order) ? held_ : actions.completions;
-  Completion& one = list.emplace_back();
+  Completion& completion = list.emplace_back();  // may throw, so the batch keeps its callbacks until here
   batch.moveTo(BatchState::Done);
-  one = {.queue = &batch.queue,
-         .callbacks = std::move(batch.callbacks),
-         .generation = batch.generation,
-         .order = batch.order,
-         .baseOffset = baseOffset,
-         .logAppendTime = logAppendTime};
+  completion = {.queue = &batch.queue,
+                .callbacks = std::move(batch.callbacks),
+                .generation = batch.generation,
+                .order = batch.order,
+                .baseOffset = baseOffset,
+                .logAppendTime = logAppendTime};
 }
 
 void BatchCompleter::releaseHeld(SenderActions& actions) {
-  const auto released = std::partition(held_.begin(), held_.end(), [](const Completion& one) {
-    return hasUnfinishedBatchBefore(stateOf(*one.queue), one.order);
+  const auto released = std::partition(held_.begin(), held_.end(), [](const Completion& held) {
+    return hasUnfinishedBatchBefore(stateOf(*held.queue), held.order);
   });
   std::sort(released, held_.end(), [](const Completion& a, const Completion& b) { return a.order < b.order; });
   actions.completions.insert(actions.completions.end(), std::make_move_iterator(released),
@@ -99,7 +100,8 @@ std::optional<Completion> BatchCompleter::takeHeld() {
 }
 
 void BatchCompleter::failBatch(Batch& batch, Error error, bool maybeWritten, SenderActions& actions) {
-  const bool endsProducer = transactions_ != nullptr && transactions_->onRecordFailed(error, batch.hasSequence());
+  bool endsProducer = false;
+  if (transactions_ != nullptr) endsProducer = transactions_->onRecordFailed(error, batch.hasSequence());
   if (endsProducer || fatal_) error = error.asFatal();
   if (settings_.idempotent && batch.hasSequence()) {
     maybeWritten = maybeWritten || batch.maybeWritten;  // by an earlier attempt
@@ -107,9 +109,12 @@ void BatchCompleter::failBatch(Batch& batch, Error error, bool maybeWritten, Sen
     if (maybeWritten) idempotence_.markUnresolved(stateOf(batch.queue).sequences, batch);
     idempotence_.onFailure(stateOf(batch.queue).sequences, batch, error.code(), maybeWritten);
   }
-  Completion& one = actions.completions.emplace_back();
-  one = finishWith(batch, std::move(error));
-  if (settings_.maxInFlight == 1) actions.pauses = isPaused_ = true;
+  Completion& completion = actions.completions.emplace_back();
+  completion = finishWith(batch, std::move(error));
+  if (settings_.maxInFlight == 1) {
+    isPaused_ = true;
+    actions.pauses = true;
+  }
 }
 
 std::unique_ptr<Batch> BatchCompleter::failFirst(BatchQueue& queue, Error error, SenderActions& actions) {
@@ -147,14 +152,14 @@ void BatchCompleter::retry(std::unique_ptr<Batch>&& batch, const Error& error, S
   if (transactions_ != nullptr &&
       (error.code() == ErrorCode::ConcurrentTransactions || error.code() == ErrorCode::OutOfOrderSequenceNumber)) {
     const ExponentialBackoff brief{kMarkerBackoff, settings_.retryBackoff};
-    batch->retryAt = clock_.now() + brief.after(static_cast<std::uint32_t>(++batch->markerWaits), random_);
-    requeue(std::move(batch));
-    return;
+    ++batch->markerWaits;
+    batch->retryAt = clock_.now() + brief.after(static_cast<std::uint32_t>(batch->markerWaits), random_);
   }
   requeue(std::move(batch));
 }
 
 void BatchCompleter::requeue(std::unique_ptr<Batch>&& batch) {
+  KLAMM_CHECK(batch->onWire());
   BatchQueue& queue = batch->queue;
   const SpinGuard guard(queue.lock);
   Batch& returned = *batch;

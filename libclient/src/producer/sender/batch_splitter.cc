@@ -41,9 +41,9 @@ Result<std::int32_t> lastSequenceIn(const Result<protocol::DescribeProducersResp
     return fail(ErrorCode::MalformedResponse);
   const auto& partition = result->topics.front().partitions.front();
   if (partition.errorCode != ErrorCode::None) return fail(partition.errorCode);
-  for (const auto& one : partition.activeProducers) {
-    if (one.producerId == identity.id && one.producerEpoch == identity.epoch && one.lastSequence >= 0)
-      return one.lastSequence;
+  for (const auto& active : partition.activeProducers) {
+    if (active.producerId == identity.id && active.producerEpoch == identity.epoch && active.lastSequence >= 0)
+      return active.lastSequence;
   }
   return fail(ErrorCode::UnknownProducerId);
 }
@@ -112,7 +112,9 @@ void BatchSplitter::learnLimit(DrainedRequest& request, ErrorCode error) {
   if (!request.isWritten) return;  // no connection could be made, whatever the size
   std::int32_t losses = 0;
   for (const auto& batch : request.batches) {
-    if (batch->isGrown) losses = std::max(losses, ++batch->losses);
+    if (!batch->isGrown) continue;
+    ++batch->losses;
+    losses = std::max(losses, batch->losses);
   }
   const bool isSetback = error == ErrorCode::RequestTimedOut || losses >= ProducerSettings::kLossesBeforeSplit;
   if (isSetback) limit.onSetback(now);
@@ -194,7 +196,7 @@ bool BatchSplitter::resolveWhole(std::unique_ptr<Batch>& part, const Error& erro
   }
   if (!IdempotentState::isInDoubt(stateOf(queue).sequences, *part)) return false;
   const Error unknown = completer_.describe(*part, unknownOutcome());
-  completer_.failBatch(*part, unknown, true, actions);
+  completer_.failBatch(*part, unknown, /*maybeWritten=*/true, actions);
   failParts(queue, *part->wholeEnd, unknown, actions);
   return true;
 }
@@ -239,7 +241,8 @@ TimePoint BatchSplitter::continueWait(BatchQueue& queue, TimePoint now, SenderAc
                                               .timestamp = protocol::kLatestTimestamp}}});
     actions.lookups.push_back({&queue, wait.leader, std::move(request)});
   }
-  return wait.lookUpAt = TimePoint::max();  // the response will drive again
+  wait.lookUpAt = TimePoint::max();
+  return TimePoint::max();  // the response will drive again
 }
 
 Batch* BatchSplitter::waitingPart(BatchQueue& queue) {
@@ -321,7 +324,8 @@ void BatchSplitter::succeedParts(BatchQueue& queue, std::int32_t wholeEnd, Sende
   for (bool isLast = false; !isLast && !queue.batches.empty() && queue.batches.front()->wholeEnd;) {
     Batch& part = *queue.batches.front();
     KLAMM_CHECK(part.wholeEnd == wholeEnd);
-    part.baseSequence = record::incrementSequence(part.baseSequence, std::exchange(part.shift, 0));
+    part.baseSequence = record::incrementSequence(part.baseSequence, part.shift);
+    part.shift = 0;
     isLast = part.lastSequence() == wholeEnd;
     part.encodedIdentity = part.identity;
     part.encodedSequence = part.baseSequence;

@@ -152,8 +152,8 @@ void IdempotentState::markUnresolved(PartitionSequences& partition, const Batch&
 
 void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Batch& batch) noexcept {
   const auto at = std::find(partition.inFlight.begin(), partition.inFlight.end(), &batch);
-  std::for_each(at, partition.inFlight.end(), [&batch](Batch* one) {
-    if (one != &batch && one->is(BatchState::InFlight)) one->moveTo(BatchState::Recalled);
+  std::for_each(at, partition.inFlight.end(), [&batch](Batch* later) {
+    if (later != &batch && later->is(BatchState::InFlight)) later->moveTo(BatchState::Recalled);
   });
 }
 
@@ -213,7 +213,8 @@ void IdempotentState::replace(PartitionSequences& partition, const Batch& whole,
   for (Batch* part : parts) part->number = number++;
   std::for_each(at + 1, partition.inFlight.end(), [&parts](Batch* later) { later->number += parts.size() - 1; });
   partition.numbered += parts.size() - 1;
-  partition.inFlight.insert(partition.inFlight.erase(at), parts.begin(), parts.end());
+  const auto following = partition.inFlight.erase(at);
+  partition.inFlight.insert(following, parts.begin(), parts.end());
 }
 
 void IdempotentState::applyEpochBumps() {
@@ -271,7 +272,8 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     partition.next = record::incrementSequence(partition.next, batch->count);
   }
   partition.unresolved.reset();
-  partition.rewrite = partition.isRecreated = false;
+  partition.rewrite = false;
+  partition.isRecreated = false;
 }
 
 }  // namespace klamm::producer

@@ -108,16 +108,26 @@ TimePoint Sender::drain(TimePoint now, SenderActions& actions) {
   if (settings_.idempotent && !isStopped()) idempotence_.applyEpochBumps();
   refreshActive();
   if (!isStopped() && !completer_.isPaused()) {
-    if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
+    if (wantsProducerId(now, next)) {
+      awaitsProducerId_ = true;
+      actions.needsProducerId = true;
+    }
     const bool noLinger = accumulator_.skipsLinger();
-    for (BatchQueue* queue : active_) next = std::min(next, examine(*queue, now, noLinger, actions));
+    for (BatchQueue* queue : active_) {
+      const TimePoint dueAt = examine(*queue, now, noLinger, actions);
+      next = std::min(next, dueAt);
+    }
     for (BrokerState* node : activeNodes_) {
-      if (!node->ready.empty()) next = std::min(next, fillRequests(*node, now, actions));
+      if (!node->ready.empty()) {
+        const TimePoint dueAt = fillRequests(*node, now, actions);
+        next = std::min(next, dueAt);
+      }
       next = std::min(next, nextReadyAt(*node, now));
     }
   }
   if (!active_.empty() || !inFlight_.empty()) next = std::min(next, nextSweep_);
-  if (isStopped() ? !active_.empty() : dropsAny()) next = now;  // tick() fails the newly queued batches
+  const bool hasBatchesToFail = isStopped() ? !active_.empty() : dropsAny();
+  if (hasBatchesToFail) next = now;  // tick() fails the newly queued batches
   // This comes last, because waiting for the queues' locks any earlier would hide races with send().
   if (Simulation::current() != nullptr) checkIdleQueues();
   return next;
@@ -125,8 +135,8 @@ TimePoint Sender::drain(TimePoint now, SenderActions& actions) {
 
 void Sender::refreshActive() {
   accumulator_.takeInbox(active_);
-  if (std::erase_if(active_, [this](BatchQueue* queue) { return leavesActiveList(*queue); }) > 0)
-    accumulator_.takeInbox(active_);
+  const std::size_t removed = std::erase_if(active_, [this](BatchQueue* queue) { return leavesActiveList(*queue); });
+  if (removed > 0) accumulator_.takeInbox(active_);
   if (transactions_ == nullptr || active_.empty()) return;
   // The transaction cannot end while we hold the lock, because its queued batches cannot complete.
   permit_ = transactions_->permit();
@@ -182,7 +192,10 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Sende
   if (queue.hints.broker.load() != &node->backpressure) queue.hints.broker.store(&node->backpressure);
   if (node->ready.empty() && node->lingering.empty()) activeNodes_.push_back(node.get());
   const bool isReady = queue.readyTime() <= now || noLinger || (queue.isAwaited.load() && node->servesWaiters());
-  (isReady ? node->ready : node->lingering).push_back(&queue);
+  if (isReady)
+    node->ready.push_back(&queue);
+  else
+    node->lingering.push_back(&queue);
   return TimePoint::max();
 }
 
@@ -205,7 +218,8 @@ TimePoint Sender::connect(BrokerState& node, const client::ConnectionStatus& sta
                           SenderActions& actions) {
   if (const TimePoint due = std::max(status.retryAt, node.connectAt); due > now) return due;
   actions.connects.push_back(node.id);
-  return node.connectAt = TimePoint::max();
+  node.connectAt = TimePoint::max();
+  return TimePoint::max();  // onConnectEnded() will drive again
 }
 
 void Sender::onConnectEnded(client::NodeId id, const Error& error, SenderActions& actions) {
@@ -250,7 +264,10 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
     node.burstEnds = now + kBurstGap;
     ++node.inFlight;
     node.waiters += request->waiters;
-    if (request->bytes() < RequestWindow::kSmall) request->smallInFlight = ++node.smallInFlight;
+    if (request->bytes() < RequestWindow::kSmall) {
+      ++node.smallInFlight;
+      request->smallInFlight = node.smallInFlight;
+    }
     inFlight_.push_back(request);
     actions.requests.push_back(std::move(request));
   }
@@ -268,8 +285,11 @@ void Sender::markSlow(BrokerState& node, bool sent, TimePoint now) {
 std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint now, TimePoint& next) {
   const std::size_t count = node.ready.size();
   // A queue that may not start a request joins another queue's request. Otherwise its batch keeps growing.
-  for (std::size_t held = 0; !mayStartRequest(node, *node.ready[node.turn % count], now, next); ++node.turn) {
-    if (++held == count) return nullptr;
+  std::size_t held = 0;
+  while (!mayStartRequest(node, *node.ready[node.turn % count], now, next)) {
+    ++held;
+    if (held == count) return nullptr;
+    ++node.turn;
   }
   auto request = std::make_shared<DrainedRequest>();
   request->node = &node;
@@ -424,7 +444,8 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
   if (client::isRetriableFailure(protocol::ApiKey::InitProducerId, code) || code == ErrorCode::MalformedResponse ||
       client::isAuthenticationFailure(idFailure_)) {
     ids_.fail(subject, idFailure_, clock_.now());
-    idRetryAt_ = clock_.now() + completer_.backoff(++idAttempts_);
+    ++idAttempts_;
+    idRetryAt_ = clock_.now() + completer_.backoff(idAttempts_);
     return;
   }
   const Error error = client::errorAbout(idFailure_, "cannot get a producer id");
@@ -499,6 +520,7 @@ SendReport Sender::metrics() const {
 
 void Sender::endRequest(const DrainedRequest& request) {
   KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
+  KLAMM_CHECK(request.waiters <= request.node->waiters);
   --request.node->inFlight;
   request.node->waiters -= request.waiters;
   if (request.waiters > 0)
@@ -506,7 +528,7 @@ void Sender::endRequest(const DrainedRequest& request) {
         request.waiters >= BrokerState::kManyWaiters && clock_.now() - request.sentAt > settings_.linger;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
   request.node->backpressure.setFull(false);
-  std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });
+  std::erase_if(inFlight_, [&request](const auto& other) { return other.get() == &request; });
 }
 
 void Sender::retryUnsent(SenderActions& actions) {
@@ -546,6 +568,7 @@ void Sender::readResponse(DrainedRequest& request, const ProduceResponse& respon
     if (batch == nullptr) continue;
     if (batch->is(BatchState::Recalled)) {  // the batch was omitted from the request
       BatchQueue& queue = batch->queue;
+      KLAMM_CHECK(stateOf(queue).inFlight > 0);
       completer_.requeue(std::move(batch));
       --stateOf(queue).inFlight;
       continue;
@@ -611,7 +634,8 @@ void Sender::tick(SenderActions& actions) {
   const TimePoint now = clock_.now();
   if (isStopped()) failAll(*completer_.fatalError(), actions);
   for (const auto& [batch, error] : broken_) {
-    if (!batch->is(BatchState::Done)) completer_.failBatch(*batch, completer_.describe(*batch, error), false, actions);
+    if (!batch->is(BatchState::Done))
+      completer_.failBatch(*batch, completer_.describe(*batch, error), /*maybeWritten=*/false, actions);
     --stateOf(batch->queue).inFlight;
   }
   broken_.clear();
@@ -632,7 +656,7 @@ void Sender::expire(TimePoint now, SenderActions& actions) {
         nextSweep_ = std::min(nextSweep_, expiresAt);
         continue;
       }
-      completer_.failBatch(*batch, expiredError(*batch), true, actions);
+      completer_.failBatch(*batch, expiredError(*batch), /*maybeWritten=*/true, actions);
     }
   }
   for (BatchQueue* queue : active_) expireQueue(*queue, now, actions);
@@ -702,7 +726,8 @@ void Sender::failAll(const Error& error, SenderActions& actions) {
     }
   }
   std::sort(inFlight.begin(), inFlight.end(), [](const Batch* a, const Batch* b) { return a->order < b->order; });
-  for (Batch* batch : inFlight) completer_.failBatch(*batch, completer_.describe(*batch, error), true, actions);
+  for (Batch* batch : inFlight)
+    completer_.failBatch(*batch, completer_.describe(*batch, error), /*maybeWritten=*/true, actions);
   // Visit inactive queues too: an append that raced with close() may be adding a batch to one.
   for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     for (const auto& queue : topic->queues) {

@@ -76,11 +76,20 @@ void SenderDriver::driveOnce() {
     if (request != nullptr) submit(std::exchange(request, nullptr));
   }
   drained_.requests.clear();
-  for (; !drained_.lookups.empty(); drained_.lookups.pop_back()) lookUp(drained_.lookups.back());
-  for (; !drained_.connects.empty(); drained_.connects.pop_back()) connect(drained_.connects.back());
+  while (!drained_.lookups.empty()) {
+    lookUp(drained_.lookups.back());
+    drained_.lookups.pop_back();
+  }
+  while (!drained_.connects.empty()) {
+    connect(drained_.connects.back());
+    drained_.connects.pop_back();
+  }
   if (drained_.needsProducerId) requestProducerId();
   drained_.needsProducerId = false;
-  if (transactions_ != nullptr) next = std::min(next, transactions_->drive());
+  if (transactions_ != nullptr) {
+    const TimePoint dueAt = transactions_->drive();
+    next = std::min(next, dueAt);
+  }
   if (next != TimePoint::max()) wakeAt_(next);
   if (onDriven_) onDriven_();
 }
@@ -204,9 +213,10 @@ void SenderDriver::sendLastRequests(TimePoint deadline) noexcept {
 }
 
 void SenderDriver::sendLastRequest(client::NodeId broker, TimePoint deadline) {
+  const std::uint64_t generation = lastRequests_.begin();
   network_.send(broker, client::Channel::General, client::apiVersionsRequest(),
                 {.timeout = settings_.requestTimeout, .deadline = deadline},
-                [this, generation = lastRequests_.begin()](const Result<protocol::ApiVersionsResponse>&) {
+                [this, generation](const Result<protocol::ApiVersionsResponse>&) {
                   lastRequests_.end(generation);
                   if (onDriven_) onDriven_();
                 });
@@ -252,7 +262,8 @@ void SenderDriver::applyLeaderHints(const ProduceResponse& response) {
 }
 
 void SenderDriver::runCallbacks(Completion& completion) {
-  if (completion.run(log_)) reportUnobserved(completion.queue->topic.name, completion.error);
+  const bool failedUnobserved = completion.run(log_);
+  if (failedUnobserved) reportUnobserved(completion.queue->topic.name, completion.error);
   accumulator_.outstanding().end(completion.generation);
 }
 

@@ -94,7 +94,8 @@ class SenderDriver {
 
   mutable Mutex mutex_;
   Sender sender_ KLAMM_GUARDED_BY(mutex_);
-  SenderActions drained_;  ///< owned by the driving thread; after an exception, the next drive() finishes these actions
+  /// Owned by the driving thread. After an exception, the next drive() finishes these actions.
+  SenderActions drained_;
 };
 
 /// Logs the failure of a record that has no callback, unless `logged` is set. Then sets `logged`.

@@ -43,7 +43,8 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
       part->baseSequence = sequence;
       sequence = record::incrementSequence(sequence, part->count);
     }
-    part->callbacks = std::move(*next++);
+    part->callbacks = std::move(*next);
+    ++next;
   }
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "protocol/field_versions.h"
@@ -105,8 +106,8 @@ Error TransactionCore::checkCall(TransactionCall call) const {
     return notAllowed(nameOf(call), fmt::format("the call to {} timed out; repeat it first", nameOf(*call_)));
   if (state_ == State::Abortable && !aborts) return error_;
   const bool stays = state_ == targetOf(call);
-  if (call == TransactionCall::SendOffsets ? stays : !stays && kTransactionStates.allows(state_, targetOf(call)))
-    return {};
+  if (call == TransactionCall::SendOffsets && stays) return {};
+  if (call != TransactionCall::SendOffsets && !stays && kTransactionStates.allows(state_, targetOf(call))) return {};
   return notAllowed(nameOf(call), call == TransactionCall::Init ? "they are already initialized" : explain(state_));
 }
 
@@ -115,6 +116,7 @@ void TransactionCore::finishCall(Error result) noexcept {
 }
 
 Error TransactionCore::takeResult() noexcept {
+  KLAMM_CHECK(call_ && result_);
   call_.reset();
   offsets_.reset();
   return *std::exchange(result_, std::nullopt);
@@ -229,10 +231,12 @@ std::shared_ptr<const TransactionRequest> TransactionCore::poll(TimePoint now, b
                                                                       .v2 = v2_,
                                                                       .partitions = transaction_.partitionsToAdd,
                                                                       .offsets = offsets_});
-    attempt_.startedAt = attempt_.retryAt = now;
+    attempt_.startedAt = now;
+    attempt_.retryAt = now;
     if (kind == Kind::CommitOffsets) transaction_.started = true;
   }
   if (attempt_.inFlight || attempt_.retryAt > now) return nullptr;
+  KLAMM_CHECK(state_ != State::Fatal);  // a fenced or closed producer sends nothing
   attempt_.inFlight = true;
   return attempt_.request;
 }
@@ -284,7 +288,8 @@ void TransactionCore::onResponse(const TransactionResponse& response, TimePoint 
     const auto backoff = error.code() == ErrorCode::ConcurrentTransactions
                              ? ExponentialBackoff{kMarkerBackoff, settings_.retryBackoff}
                              : ExponentialBackoff{settings_.retryBackoff, settings_.retryBackoffMax};
-    attempt_.retryAt = now + backoff.after(++attempt_.failures, random_);
+    ++attempt_.failures;
+    attempt_.retryAt = now + backoff.after(attempt_.failures, random_);
     attempt_.inFlight = false;
     return;
   }

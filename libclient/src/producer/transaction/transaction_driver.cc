@@ -169,8 +169,10 @@ void TransactionDriver::onResponse(std::uint64_t attempt, const TransactionRespo
     const client::StallLog::Subject subject(name_);
     if (core_.lastFailure())
       stalls_.fail(subject, response.error, now);
+    else if (response.error)
+      stalls_.forget(subject);
     else
-      response.error ? stalls_.forget(subject) : stalls_.succeed(subject, now);
+      stalls_.succeed(subject, now);
     publish();
   }
   driveSender_();

@@ -80,7 +80,7 @@ struct CoordinatorRequest {
   void initProducerId() {
     auto message = withIdentity<protocol::InitProducerIdRequest>();
     message.transactionTimeoutMs = static_cast<std::int32_t>(settings.transactionTimeout.count());
-    send(std::move(message), [](const auto& response) { return readIdentity(response, true); });
+    send(std::move(message), [](const auto& response) { return readIdentity(response, /*required=*/true); });
   }
 
   void addPartitions() {
@@ -90,7 +90,7 @@ struct CoordinatorRequest {
     message.v3AndBelowProducerEpoch = request.identity.epoch;
     auto& topics = message.v3AndBelowTopics;
     for (const auto& [topic, partition] : request.partitions) {
-      if (topics.empty() || topics.back().name != topic) topics.emplace_back().name = topic;
+      if (topics.empty() || topics.back().name != topic) topics.push_back({.name = topic});
       topics.back().partitions.push_back(partition);
     }
     // Later versions are for brokers only.
@@ -98,8 +98,8 @@ struct CoordinatorRequest {
     send(std::move(message), [expected = request.partitions.size()](const auto& response) {
       PartitionResults results;
       for (const auto& topic : response.resultsByTopicV3AndBelow) {
-        for (const auto& one : topic.resultsByPartition)
-          results.add(topic.name, one.partitionIndex, one.partitionErrorCode);
+        for (const auto& partition : topic.resultsByPartition)
+          results.add(topic.name, partition.partitionIndex, partition.partitionErrorCode);
       }
       return TransactionResponse{.error = results.worst(expected)};
     });
@@ -120,7 +120,7 @@ struct CoordinatorRequest {
     message.groupInstanceId = group.groupInstanceId;
     auto& topics = message.topics;
     for (const auto& [partition, offset] : request.offsets->offsets) {
-      if (topics.empty() || topics.back().name != partition.topic) topics.emplace_back().name = partition.topic;
+      if (topics.empty() || topics.back().name != partition.topic) topics.push_back({.name = partition.topic});
       auto& entry = topics.back().partitions.emplace_back();
       entry.partitionIndex = partition.partition;
       entry.committedOffset = offset.offset;
@@ -131,7 +131,8 @@ struct CoordinatorRequest {
     send(std::move(message), [expected = request.offsets->offsets.size()](const auto& response) {
       PartitionResults results;
       for (const auto& topic : response.topics) {
-        for (const auto& one : topic.partitions) results.add(topic.name, one.partitionIndex, one.errorCode);
+        for (const auto& partition : topic.partitions)
+          results.add(topic.name, partition.partitionIndex, partition.errorCode);
       }
       return TransactionResponse{.error = results.worst(expected)};
     });
@@ -146,10 +147,12 @@ struct CoordinatorRequest {
 
  private:
   void selectProtocol() noexcept {
-    if (request.v2)
-      options.minVersion = options.maxVersion = kSelectsV2;
-    else
+    if (request.v2) {
+      options.minVersion = kSelectsV2;
+      options.maxVersion = kSelectsV2;
+    } else {
       options.maxVersion = kSelectsV2 - 1;
+    }
   }
 
   template <class Message>
