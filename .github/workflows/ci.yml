@@ -77,7 +77,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ./dev demo
       - run: ./dev test
-      - run: ./dev dist test
+      - run: ./dev release dist test
       - uses: actions/upload-artifact@v4
         with:
           name: linux-arm64
@@ -92,7 +92,7 @@ jobs:
         run: sudo ifconfig lo0 alias 127.0.0.2
       - run: /bin/bash dev demo  # the system's Bash 3.2
       - run: /bin/bash dev test
-      - run: /bin/bash dev dist
+      - run: /bin/bash dev release dist
       - uses: actions/upload-artifact@v4
         with:
           name: macos-arm64
@@ -116,4 +116,4 @@ jobs:
         with:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: ./dev cross ${{ matrix.arguments }}
+      - run: ./dev stress package.toolchains.${{ matrix.arguments }}

@@ -56,7 +56,7 @@ jobs:
       - name: Add the second loopback address that some tests need
         run: sudo ifconfig lo0 alias 127.0.0.2
       - run: ./dev test
-      - run: ./dev dist
+      - run: ./dev release dist
       - uses: actions/upload-artifact@v4
         with:
           name: macos

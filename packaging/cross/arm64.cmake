@@ -1,4 +1,4 @@
-# The toolchain of `./dev cross arm64`: Clang, the libraries that prepare.py unpacks, and qemu-user.
+# The toolchain of `./dev stress package.toolchains.arm64`: Clang, the libraries that prepare.py unpacks, and qemu-user.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_C_COMPILER_TARGET aarch64-linux-gnu)

@@ -1,4 +1,4 @@
-# The toolchain of `./dev cross macos`: Clang, Apple's linker, and the SDK that prepare.py assembles.
+# The toolchain of `./dev stress package.toolchains.macos`: Clang, Apple's linker, and the SDK that prepare.py assembles.
 set(CMAKE_SYSTEM_NAME Darwin)
 set(CMAKE_SYSTEM_VERSION 23.0.0)
 set(CMAKE_SYSTEM_PROCESSOR arm64)

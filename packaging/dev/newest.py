@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The steps of ./dev cross newest.
+"""The steps of ./dev stress package.toolchains.newest.
 
 usage: newest.py sample TREE PREFIX  check the sources of TREE that include a header of the environment PREFIX
        newest.py pin LIST PREFIX     set the versions in LIST to those that PREFIX has

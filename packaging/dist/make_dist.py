@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Packs a finished build into a Python wheel and an archive that carry their shared libraries. Run it with ./dev dist.
+"""Packs a finished build into a Python wheel and an archive that carry their shared libraries. Run it with ./dev release dist.
 
 usage: make_dist.py BUILD_TREE OUTPUT_FOLDER
 

@@ -1,4 +1,4 @@
-# The toolchain of ./dev dist: the compiler and the libraries of packaging/conda/dist.txt, and nothing from this system.
+# The toolchain of ./dev release dist: the compiler and the libraries of packaging/conda/dist.txt, and nothing from this system.
 cmake_path(SET klamm_root NORMALIZE "${CMAKE_CURRENT_LIST_DIR}/../../")
 set(klamm_conda "${klamm_root}build/env/dist")
 set(klamm_third_party "${klamm_root}build/portable/third_party/prefix")

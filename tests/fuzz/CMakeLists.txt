@@ -21,7 +21,7 @@ if(KLAMM_THREADS_ONLY)
   return()
 endif()
 
-# Each fuzz target replays its seeds and committed corpus as a test. With KLAMM_LIBFUZZER (in build/fuzz), ./dev fuzz
+# Each fuzz target replays its seeds and committed corpus as a test. With KLAMM_LIBFUZZER (in build/fuzz), ./dev stress fuzz
 # runs them under libFuzzer.
 set(seeds ${CMAKE_CURRENT_BINARY_DIR}/seeds)
 

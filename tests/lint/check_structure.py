@@ -27,7 +27,7 @@ ADAPTERS = [
 
 INCLUDE = re.compile(r'^ *#include *[<"]([^>"]+)[>"]', re.M)
 PLATFORM = "libclient/src/base/platform/"
-# `./dev cross macos` finds the names that this list lacks.
+# `./dev stress package.toolchains.macos` finds the names that this list lacks.
 LINUX_ONLY = re.compile(
     r"\b(eventfd|timerfd_\w+|signalfd|epoll_\w+|inotify_\w+|pidfd_\w+|memfd_create|sendfile|copy_file_range|ppoll|"
     r"(posix_)?fallocate|posix_fadvise|f(data)?sync|syncfs|sync_file_range|renameat2|pipe2|accept4|dup3|closefrom|"

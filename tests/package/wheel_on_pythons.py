@@ -37,7 +37,7 @@ def install(wheel, version, work):
 
 def failures(wheel, files, work):
     environment = os.environ | {"PYTHONPATH": str(ROOT / "tests" / "support" / "python")}
-    for pins in ("dist.txt", "dev.txt"):  # `./dev cross newest update` keeps the second one at the newest Python
+    for pins in ("dist.txt", "dev.txt"):  # `./dev stress package.toolchains.newest update` keeps the second one at the newest Python
         version = re.search(r"^python=(.*)", (CONDA / pins).read_text(), re.M)[1]
         python = install(wheel, version, work)
         for file in files:
@@ -49,7 +49,7 @@ def failures(wheel, files, work):
 
 
 def main():
-    parser = argparse.ArgumentParser("./dev stress wheel", description=__doc__)
+    parser = argparse.ArgumentParser("./dev stress package.wheel_on_pythons", description=__doc__)
     parser.add_argument("--wheel", type=os.path.abspath, metavar="FILE", help="default: a wheel of the release build")
     parser.add_argument("names", nargs="*", metavar="NAME", help="run only test_NAME.py")
     options = parser.parse_args()

@@ -23,7 +23,7 @@ case ${1:-} in
 esac
 show_help_if_asked "$@"
 [[ -z $* || $* == test ]] || die "release takes dist, deb, test or nothing, not '$*'"
-has dpkg || die "a release includes Debian packages, so it needs Debian; ./dev dist works here"
+has dpkg || die "a release includes Debian packages, so it needs Debian; ./dev release dist works here"
 install_packages build
 rm -rf build/artifacts
 python3 packaging/release.py check

@@ -12,7 +12,7 @@ PARTS = "errors", "configs", "evictions", "assignors", "batches", "messages"
 
 
 def main():
-    parser = argparse.ArgumentParser("./dev stress golden", description=__doc__)
+    parser = argparse.ArgumentParser("./dev stress conformance.golden", description=__doc__)
     parser.add_argument("--runs", type=stress.positive, default=100, metavar="N", help="samples of each (100)")
     samples = parser.parse_args().runs
     os.environ["KLAMM_GOLDEN_SAMPLES"] = str(samples)

@@ -4,7 +4,7 @@
 
 usage() {
   cat <<'TEXT'
-usage: ./dev stress hostile [CASES]
+usage: ./dev stress fuzz.hostile [CASES]
 
 Sends all malformed and extreme input to the decoders, the broker and the
 clients. The regular expression CASES selects the clients' cases.

@@ -4,7 +4,7 @@
 
 usage() {
   cat <<'TEXT'
-usage: ./dev cross arm64 [NAME]
+usage: ./dev stress package.toolchains.arm64 [NAME]
 
 Builds the demo, or the tests that match NAME, for ARM64, and runs that under
 qemu-user.

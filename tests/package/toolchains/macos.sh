@@ -4,7 +4,7 @@
 
 usage() {
   cat <<'TEXT'
-usage: ./dev cross macos [TARGET...]
+usage: ./dev stress package.toolchains.macos [TARGET...]
 
 Links the libraries, the broker, the tools and these CMake targets for macOS 14,
 and inspects the results. It runs none of them.

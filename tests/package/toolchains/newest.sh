@@ -4,7 +4,7 @@
 
 usage() {
   cat <<'TEXT'
-usage: ./dev cross newest [sample | update]
+usage: ./dev stress package.toolchains.newest [sample | update]
 
 Builds everything with conda-forge's GCC, CMake and libraries, with warnings as
 errors, and runs the tests.

@@ -100,7 +100,7 @@ int runSeeds(Runner& runner, const Arguments& arguments) {
 
 int main(int argc, char** argv) {
   Arguments arguments;
-  Runner runner{.name = "sim-clients", .maxFailures = 10};
+  Runner runner{.name = "sim.clients", .maxFailures = 10};
   const auto runSeed = [&](const WorkloadSpec& workload, std::uint64_t seed, const Trace::Listener& listener) {
     return run(arguments.reduce(planOf(workload, seed)), listener);
   };

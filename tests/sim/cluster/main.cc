@@ -4,7 +4,7 @@
 #include "sim/core/runner.h"
 
 int main(int argc, char** argv) {
-  klamm::sim::Runner runner{.name = "sim-cluster", .maxFailures = 3, .workloads = klamm::cluster_sim::workloads()};
+  klamm::sim::Runner runner{.name = "sim.cluster", .maxFailures = 3, .workloads = klamm::cluster_sim::workloads()};
   runner.parse(argc, argv, "Simulates brokers. Each seed picks the nodes and a fault schedule.", {});
   return runner.execute();
 }

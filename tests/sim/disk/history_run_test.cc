@@ -19,7 +19,7 @@ std::string traceOf(std::uint64_t seed) {
   return trace;
 }
 
-/// For a longer run, use ./dev stress sim-disk.
+/// For a longer run, use ./dev stress sim.disk.
 TEST(Histories, KeepEveryInvariantOnADiskThatFails) {
   sim::Report sum;
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
@@ -55,7 +55,7 @@ TEST_P(DiskMutants, AreFound) {
   constexpr std::uint64_t kMax = 500;
   const Mutant& mutant = GetParam();
   EXPECT_TRUE(findMutant(mutant, mutant.seed, kMax)) << kMax << " histories have passed although " << mutant.description
-                                                     << "; ./dev stress sim-disk --mutants searches further";
+                                                     << "; ./dev stress sim.disk --mutants searches further";
 }
 
 INSTANTIATE_TEST_SUITE_P(Histories, DiskMutants, testing::ValuesIn(mutants().begin(), mutants().end()),

@@ -42,7 +42,7 @@ int findAllMutants(const sim::SeedRange& seeds) {
 int runCommand(int argc, char** argv) {
   bool isVerbose = false;
   bool findsMutants = false;
-  sim::Runner runner{.name = "sim-disk", .seeds = {.runs = 10'000}, .events = 10'000};
+  sim::Runner runner{.name = "sim.disk", .seeds = {.runs = 10'000}, .events = 10'000};
   runner.explain = [&](std::uint64_t seed, const std::string& violation) {
     const WorkloadSpec* workload = sim::findWorkload(kWorkloads, runner.workloadOf(seed));
     explain(historyOf(*workload, seed), violation, runner.events);

@@ -4,7 +4,7 @@
 #include "sim/quorum/run.h"
 
 int main(int argc, char** argv) {
-  klamm::sim::Runner runner{.name = "sim-quorum", .maxFailures = 3, .workloads = klamm::quorum_sim::workloads()};
+  klamm::sim::Runner runner{.name = "sim.quorum", .maxFailures = 3, .workloads = klamm::quorum_sim::workloads()};
   runner.parse(argc, argv, "Simulates brokers. Each seed picks the nodes and a fault schedule.", {});
   return runner.execute();
 }

@@ -243,7 +243,7 @@ class RealTime:
 
 
 if __name__ == "__main__":
-    argparse.ArgumentParser("./dev stress time", description=__doc__).parse_args()
+    argparse.ArgumentParser("./dev stress system.broker.passing_time", description=__doc__).parse_args()
     settings = broker_settings(RealTime.limit, RealTime.session) | dict.fromkeys(RealTime.INTERVALS, 500)
     with SmallKafkaCluster(1, properties_text(settings)).start() as cluster:
         check_all(RealTime(cluster.bootstrap))

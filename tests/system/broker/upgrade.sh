@@ -4,7 +4,7 @@
 
 usage() {
   cat <<'TEXT'
-usage: ./dev stress upgrade COMMIT | PROGRAM
+usage: ./dev stress system.broker.upgrade COMMIT | PROGRAM
 
 Restarts the nodes one by one under load: from that commit's klamm-broker, or
 that program, to this build's, and back.

@@ -63,7 +63,7 @@ class ProxiedBroker final : public CallWorld {
 
 /// Returns the command that repeats the case.
 std::string commandFor(const CallCase& one) {
-  return fmt::format("./dev stress chaos-calls --runs 1 --seed {}{}", one.seed,
+  return fmt::format("./dev stress system.chaos.calls --runs 1 --seed {}{}", one.seed,
                      one.mutant == Mutant::Nothing ? "" : " --mutants");
 }
 

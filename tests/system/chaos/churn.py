@@ -241,7 +241,7 @@ class Profile:
 
 
 def main():
-    parser = argparse.ArgumentParser("./dev stress churn", description=__doc__)
+    parser = argparse.ArgumentParser("./dev stress system.chaos.churn", description=__doc__)
     parser.add_argument("--minutes", type=int, default=10, help="duration; a shorter run may report false leaks (10)")
     rounds = parser.parse_args().minutes * 60 // ROUND_SECONDS
     with ProfiledCluster(3, SETTINGS).start() as cluster:

@@ -36,7 +36,7 @@ offsets.topic.num.partitions=3
 group.initial.rebalance.delay.ms=0
 log.roll.ms=10000
 """
-NAME = "chaos-cluster"
+NAME = "system.chaos.cluster_chaos"
 KINDS = ("kill", "freeze", "cut", "isolate", "fill")
 PAUSE = 1.5  # seconds between two rounds, recovery included
 RUN_LIMIT = 1800

@@ -66,7 +66,7 @@ int records(const Arguments& arguments) {
     if (arguments.verbose) say(fmt::format("  seed {}: {}", seed, plan.toString()));
     const klamm::chaos::Watchdog watchdog(
         std::chrono::minutes(6),
-        fmt::format("seed {} hangs; again: ./dev stress chaos-records --runs 1 --seed {}", seed, seed));
+        fmt::format("seed {} hangs; again: ./dev stress system.chaos.records --runs 1 --seed {}", seed, seed));
     const std::string directory = fmt::format("{}/seed-{}", arguments.directory, seed);
     const auto report = klamm::chaos::runRecords(plan, arguments.broker, directory);
     say(
@@ -82,8 +82,9 @@ int records(const Arguments& arguments) {
     if (report.isGood()) continue;
     bad.push_back(seed);
     reportProblems(report);
-    say(fmt::format("    plan: {}\n    data and log: {}\n    again: ./dev stress chaos-records --runs 1 --seed {}",
-                    plan.toString(), directory, seed));
+    say(fmt::format(
+        "    plan: {}\n    data and log: {}\n    again: ./dev stress system.chaos.records --runs 1 --seed {}",
+        plan.toString(), directory, seed));
   }
   say(fmt::format(
       "chaos-records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with lost, "

@@ -419,7 +419,7 @@ def run_scenario(broker, broker_lock, scenario, seed, rounds):
         except AssertionError as error:
             folder = ROOT / "build" / "groups" / f"{type(broker).__name__}-{scenario}-{seed}"
             keep_evidence(folder, broker, started)
-            hint = stress.repeat_hint("groups", seed, isinstance(broker, SmallKafkaCluster), "--rounds", rounds)
+            hint = stress.repeat_hint("system.clients.mixed_groups", seed, isinstance(broker, SmallKafkaCluster), "--rounds", rounds)
             report(f"FAILED: {error}\nall lines and logs are in {folder}\n{hint}")
             return False
     return True
@@ -441,7 +441,7 @@ def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
 
 
 def main():
-    parser = stress.argument_parser("groups", __doc__, runs=1, jobs=1, rounds=50)
+    parser = stress.argument_parser("system.clients.mixed_groups", __doc__, runs=1, jobs=1, rounds=50)
     parser.add_argument("--only", action="append", choices=SCENARIOS, help="run only this group; may be repeated")
     options = parser.parse_args()
     kafka.jars()  # before several runs would fetch them at once

@@ -26,7 +26,7 @@ def passes(version, nodes, program, *options):
 
 
 def main():
-    parser = argparse.ArgumentParser("./dev stress older-brokers", description=__doc__)
+    parser = argparse.ArgumentParser("./dev stress system.clients.older_brokers", description=__doc__)
     parser.add_argument("versions", nargs="*", default=RELEASES, metavar="VERSION", help=", ".join(RELEASES))
     parser.add_argument("--runs", type=stress.positive, default=2, metavar="N", help="rounds of kills (2)")
     options = parser.parse_args()

@@ -109,7 +109,7 @@ class Groups:
 class Trial(Groups):
     """A steady input and the groups that process it. Threading: one thread, except for feed()."""
 
-    name = "processing"
+    name = "system.clients.processing_kills"
     led_topics = {"leader": INPUT, "dead-letter leader": DEAD_LETTERS, "coordinator": "__consumer_offsets"}
 
     def __init__(self, cluster, stack, rng):

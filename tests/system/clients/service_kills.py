@@ -39,7 +39,7 @@ class Service(Processes):
 class ServiceTrial(processing_kills.Groups):
     """Threading: one thread, except for post_orders()."""
 
-    name = "fastapi-service"
+    name = "system.clients.service_kills"
     led_topics = {
         "leader": ORDERS,
         "invoice leader": INVOICES,

@@ -67,7 +67,7 @@ class Members(Processes):
 
 
 class ShareTrial(processing_kills.Groups):
-    name = "share-groups"
+    name = "system.clients.share_kills"
     led_topics = {
         "leader": JOBS,
         "dead-letter leader": DEAD_LETTERS,

@@ -1,4 +1,4 @@
-"""The short form of ./dev stress transactions: one run of each application, with few kills."""
+"""The short form of ./dev stress system.clients.exactly_once: one run of each application, with few kills."""
 from klammtest import harness
 
 from exactly_once import run_seed

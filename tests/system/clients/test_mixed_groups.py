@@ -1,4 +1,4 @@
-"""The short form of ./dev stress groups: a few rounds on klamm-broker.
+"""The short form of ./dev stress system.clients.mixed_groups: a few rounds on klamm-broker.
 
 test_mixed_groups_kafka.py runs them on Apache Kafka. Set KLAMM_SEED to get different rounds.
 """

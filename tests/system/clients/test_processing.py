@@ -1,4 +1,4 @@
-"""The short form of ./dev stress processing, and histories that its checks must refuse."""
+"""The short form of ./dev stress system.clients.processing_kills, and histories that its checks must refuse."""
 import unittest
 
 from klammtest import harness

@@ -1,4 +1,4 @@
-"""The short form of ./dev stress processing --kafka."""
+"""The short form of ./dev stress system.clients.processing_kills --kafka."""
 import unittest
 
 from klammtest import harness

@@ -1,4 +1,4 @@
-"""The short form of ./dev stress share-groups, and histories that its checks must refuse."""
+"""The short form of ./dev stress system.clients.share_kills, and histories that its checks must refuse."""
 import unittest
 
 from klammtest import harness

@@ -104,13 +104,13 @@ def run_once(seed, rounds, kafka=False):
 
 
 def main():
-    options = stress.argument_parser("registry", __doc__, runs=10, jobs=2, rounds=5).parse_args()
+    options = stress.argument_parser("system.schemas.registry_kills", __doc__, runs=10, jobs=2, rounds=5).parse_args()
 
     def run(seed):
         try:
             run_once(seed, options.rounds, options.kafka)
         except Exception as error:
-            error.add_note(stress.repeat_hint("registry", seed, options.kafka, "--rounds", options.rounds))
+            error.add_note(stress.repeat_hint("system.schemas.registry_kills", seed, options.kafka, "--rounds", options.rounds))
             raise
 
     stress.run_all(run, stress.seeds(options), options.jobs)

@@ -124,7 +124,7 @@ class Comparison(contextlib.ExitStack):
 
 
 def main():
-    parser = stress.argument_parser("acls", __doc__, runs=5000, jobs=1, kafka=False)
+    parser = stress.argument_parser("system.security.compare_acls", __doc__, runs=5000, jobs=1, kafka=False)
     parser.add_argument(
         "--allow-everyone", choices=["false", "true"], help="allow.everyone.if.no.acl.found (half of the runs each)"
     )
@@ -146,7 +146,7 @@ def main():
             f"{denied} with a denial, {len(differences)} differences"
         )
         if differences:
-            print(stress.repeat_hint("acls", differences[0].split()[1][:-1], False, "--allow-everyone", setting))
+            print(stress.repeat_hint("system.security.compare_acls", differences[0].split()[1][:-1], False, "--allow-everyone", setting))
         failed |= bool(differences)
     return int(failed)
 

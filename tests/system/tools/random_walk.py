@@ -50,6 +50,6 @@ def walk(seed):
 
 
 if __name__ == "__main__":
-    options = stress.argument_parser("ui", __doc__, runs=5, jobs=1, kafka=False).parse_args()
+    options = stress.argument_parser("system.tools.random_walk", __doc__, runs=5, jobs=1, kafka=False).parse_args()
     stress.run_all(walk, stress.seeds(options), options.jobs)
     print(f"{options.runs} walks without a failure")

@@ -177,13 +177,13 @@ def run_batch(seeds):
         for subject, kind, *details in compare(case, theirs, ours):
             counts[subject, kind or FAILED] += 1
             if not kind and counts[subject, FAILED] <= 3:
-                hint = stress.repeat_hint("avro", case.number, False)
+                hint = stress.repeat_hint("conformance.differential.avro", case.number, False)
                 print(f"{FAILED}: {subject}", *case.texts, *details, hint, sep="\n  ")
     return counts
 
 
 def main():
-    options = stress.argument_parser("avro", __doc__, runs=2000, jobs=1, kafka=False).parse_args()
+    options = stress.argument_parser("conformance.differential.avro", __doc__, runs=2000, jobs=1, kafka=False).parse_args()
     seeds = stress.seeds(options)
     batches = [seeds[at:][:BATCH] for at in range(0, len(seeds), BATCH)]
     counts = sum(stress.run_all(run_batch, batches, options.jobs), collections.Counter())

@@ -17,7 +17,7 @@ from klammtest.run import BIN
 from share import HIDDEN_BAD_RECORD, ShareRun
 from share_generator import ShareGenerator, is_share_seed
 
-NAME = "differential-clients"
+NAME = "conformance.differential.clients"
 BROKER_SETTINGS = """auto.create.topics.enable=false
 auto.leader.rebalance.enable=false
 default.replication.factor=2

@@ -41,7 +41,7 @@ struct Arguments {
 
 void say(const std::string& line) { std::cout << line << std::endl; }
 
-/// Finds the Apache Kafka node that differential.py started.
+/// Finds the Apache Kafka node that run.py started.
 Broker findKafka(const std::string& home) {
   std::ifstream file(home + "/bootstrap");
   std::string address;
@@ -75,7 +75,7 @@ struct Directory {
   }
 };
 
-/// klamm-broker's configuration. differential.py has Apache Kafka's.
+/// klamm-broker's configuration. run.py has Apache Kafka's.
 std::vector<std::pair<std::string, std::string>> configOf(const Suite& suite, const Arguments& arguments) {
   std::vector<std::pair<std::string, std::string>> config{
       {"max.incremental.fetch.session.cache.slots", "1000000"}, {"group.consumer.assignors", "range,uniform"},
@@ -98,7 +98,7 @@ void reportDifference(const Suite& suite, const std::vector<Step>& steps, const 
                   difference.step == difference.during ? "" : fmt::format(", after step {}", difference.during + 1)));
   say("  klamm-broker: " + difference.ours);
   say("  Apache Kafka: " + difference.kafkas);
-  say(fmt::format("again: ./dev stress differential {} --runs 1 --seed {}\n", suite.name, seed));
+  say(fmt::format("again: ./dev stress conformance.differential.requests {} --runs 1 --seed {}\n", suite.name, seed));
 }
 
 /// Returns how many runs found a difference.
@@ -191,8 +191,7 @@ int main(int argc, char** argv) {
   app.add_option("--most", arguments.most, "stop after this many differences of one kind (10)");
   app.add_option("--set", arguments.settings, "KEY=VALUE in klamm-broker's configuration, to see what it changes");
   app.add_option("--broker", arguments.broker, "path of klamm-broker");
-  app.add_option("--kafka-home", arguments.kafkaHome, "directory of a node that differential.py has started")
-      ->required();
+  app.add_option("--kafka-home", arguments.kafkaHome, "directory of a node that run.py has started")->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   app.add_flag("--kafka-twice", arguments.kafkaTwice, "compare Apache Kafka with itself, to find races in share-*");
   app.add_flag("--no-shrink", arguments.skipsShrinking, "report a difference at once, with all its steps");

@@ -42,7 +42,7 @@ def apache_kafka():
 
 
 def main():
-    parser = stress.argument_parser("differential", __doc__, runs=300, jobs=1, kafka=False)
+    parser = stress.argument_parser("conformance.differential.requests", __doc__, runs=300, jobs=1, kafka=False)
     parser.allow_abbrev, parser.epilog = (
         False,
         "Other arguments go to klamm-differential; `klamm-differential --help` lists them.",

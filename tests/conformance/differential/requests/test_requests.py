@@ -1,4 +1,4 @@
-"""The short form of ./dev stress differential.
+"""The short form of ./dev stress conformance.differential.requests.
 
 Also checks that it detects brokers configured to differ from Apache Kafka.
 """

@@ -8,6 +8,6 @@ int main(int argc, char** argv) {
   const auto runSeed = [](const WorkloadSpec& workload, std::uint64_t seed, const Trace::Listener& listener) {
     return run(planOf(workload, seed), listener);
   };
-  return runMutantsCommand(argc, argv, "mutants-clients", "tests/sim/clients/mutants/recorded.txt",
+  return runMutantsCommand(argc, argv, "sim.clients.mutants", "tests/sim/clients/mutants/recorded.txt",
                            workloadsOf(workloadSpecs(), runSeed));
 }

@@ -4,6 +4,6 @@
 #include "sim/core/mutation/command.h"
 
 int main(int argc, char** argv) {
-  return klamm::sim::runMutantsCommand(argc, argv, "mutants-cluster", "tests/sim/cluster/mutants/recorded.txt",
+  return klamm::sim::runMutantsCommand(argc, argv, "sim.cluster.mutants", "tests/sim/cluster/mutants/recorded.txt",
                                        klamm::cluster_sim::workloads());
 }

@@ -4,6 +4,6 @@
 #include "sim/quorum/run.h"
 
 int main(int argc, char** argv) {
-  return klamm::sim::runMutantsCommand(argc, argv, "mutants-quorum", "tests/sim/quorum/mutants/recorded.txt",
+  return klamm::sim::runMutantsCommand(argc, argv, "sim.quorum.mutants", "tests/sim/quorum/mutants/recorded.txt",
                                        klamm::quorum_sim::workloads());
 }

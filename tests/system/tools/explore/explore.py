@@ -44,7 +44,7 @@ def problems_of(case, report, is_complete):
         yield f"the bug was not found by {', '.join(sorted(missed))}"
     for finding in report["findings"]:
         if finding not in hits:
-            repeat = f"to repeat it: ./dev stress explore {case.name} --replay {quoted(finding['fault'])}"
+            repeat = f"to repeat it: ./dev stress system.tools.explore {case.name} --replay {quoted(finding['fault'])}"
             yield "\n".join([finding["summary"], *finding["timeline"], finding["output"], repeat])
 
 
@@ -60,7 +60,7 @@ def passes(case, options, is_complete):
 
 def main():
     parser = argparse.ArgumentParser(
-        "./dev stress explore", description=__doc__, epilog="Other options, such as --all, go to klamm explore."
+        "./dev stress system.tools.explore", description=__doc__, epilog="Other options, such as --all, go to klamm explore."
     )
     parser.add_argument("names", nargs="*", metavar="NAME", help="a program, or the start of several names (all)")
     parser.add_argument("--jobs", type=stress.positive, default=4, metavar="N", help="runs at a time per program (4)")
