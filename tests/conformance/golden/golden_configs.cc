@@ -121,7 +121,10 @@ class Comparison {
     seen_.insert(label_);
     const auto found = ours_[scope].find(name_);
     key_ = found == ours_[scope].end() ? nullptr : &found->second;
-    if (key_ == nullptr) return difference(label_, "Klamm has no such key");
+    if (key_ == nullptr) {
+      difference(label_, "Klamm has no such key");
+      return;
+    }
     compare("type", columns.at(3), key_->type);
     compare("default", columns.at(4), key_->defaultValue);
     if (key_->brokerRow == nullptr) compare("importance", columns.at(5), key_->importance);

@@ -154,7 +154,10 @@ class LyingEncoder final : public ConstVisitor {
              .nullable = f.nullable.contains(version_),
              .honest = honest,
              .behind = 0};
-    if (lies(note) && claim_->endlessVarint) return endless();
+    if (lies(note) && claim_->endlessVarint) {
+      endless();
+      return;
+    }
     const std::int64_t written = lies(note) ? claim_->value : honest;
     if (noted.compact)
       varint(static_cast<std::uint32_t>(written + 1));
@@ -172,7 +175,10 @@ class LyingEncoder final : public ConstVisitor {
   void writeNoted(std::size_t note, const Field& f, LengthKind kind, std::int64_t honest) {
     lengths_[note] = {
         .path = path_.to(f), .kind = kind, .compact = true, .nullable = false, .honest = honest, .behind = 0};
-    if (lies(note) && claim_->endlessVarint) return endless();
+    if (lies(note) && claim_->endlessVarint) {
+      endless();
+      return;
+    }
     varint(static_cast<std::uint32_t>(lies(note) ? claim_->value : honest));
     ends_[note] = out_.size();
   }

@@ -90,9 +90,15 @@ void run(BytesView input) {
   const std::string_view writerText = takeLine(rest);
   const std::string_view readerText = takeLine(rest);
   const auto writer = avro::parseSchema(writerText, {}, AvroValidation::Lenient);
-  if (!writer) return demandTyped(writer.error());
+  if (!writer) {
+    demandTyped(writer.error());
+    return;
+  }
   const auto printed = avro::parseSchema(writer->toString(), {}, AvroValidation::Lenient);
-  if (!printed) return demandLimit(printed.error(), "a printed schema is invalid");
+  if (!printed) {
+    demandLimit(printed.error(), "a printed schema is invalid");
+    return;
+  }
   demand(avro::printSchema(*printed, true) == avro::printSchema(*writer, true), "printing changes a schema");
   demand(printed->incompatibilities(*writer).empty(), "a schema is incompatible with itself");
 

@@ -21,7 +21,8 @@ void checkStream(CompressionType codec, BytesView compressed) {
     const auto piece = stream->next();
     if (!piece) {
       fuzz::demandTyped(piece.error());
-      return fuzz::demand(!whole, "streaming decompression fails, but one-shot decompression succeeds");
+      fuzz::demand(!whole, "streaming decompression fails, but one-shot decompression succeeds");
+      return;
     }
     if (piece->empty()) break;
     if (whole) {

@@ -22,11 +22,17 @@ void checkConverted(const record::ConvertedMessages& converted, std::size_t avai
 void checkMessages(BytesView rest, bool checkCrcs) {
   while (record::startsWithMessage(rest)) {
     const auto message = record::readMessage(rest, checkCrcs);
-    if (!message) return demandTyped(message.error());
+    if (!message) {
+      demandTyped(message.error());
+      return;
+    }
     const auto first = *message;
     if (!first) return;
     const auto converted = record::convertMessages(rest, checkCrcs, kLimit);
-    if (!converted) return demandTyped(converted.error());
+    if (!converted) {
+      demandTyped(converted.error());
+      return;
+    }
     checkConverted(*converted, rest.size());
     demand(converted->header.baseOffset <= first->offset && first->offset <= converted->header.lastOffset(),
            "the batch lacks the offset of its first message");

@@ -101,7 +101,10 @@ class Listeners {
 
 void useAsKeys(std::string_view text) {
   const auto keys = KeySet::parse(text);
-  if (!keys) return demandTyped(keys.error());
+  if (!keys) {
+    demandTyped(keys.error());
+    return;
+  }
   for (const auto& [algorithm, size] : {std::pair{"RS256", 256U}, {"PS256", 256U}, {"ES256", 64U}, {"ES512", 132U}}) {
     const std::string part = security::signedPartOf({{"alg", algorithm}}, security::Json::object());
     const auto token = security::SignedJwt::parse(part + '.' + toBase64Url(std::string(size, '\1')));
@@ -127,7 +130,10 @@ void run(BytesView input) {
   const std::string part =
       toBase64Url(text.substr(0, first)) + '.' + toBase64Url(text.substr(first + 1, last - first - 1));
   const std::string signature = text.substr(last + 1);
-  if (signature == "sign") return present(listeners.sign(part), true);
+  if (signature == "sign") {
+    present(listeners.sign(part), true);
+    return;
+  }
   present(part + '.' + signature);
   present(part + '.' + toBase64Url(signature));
 }

@@ -48,7 +48,10 @@ std::string escaped(std::string_view text) {
 
 void klamm::fuzz::run(BytesView input) {
   const auto properties = Properties::parse(asText(input));
-  if (!properties) return demandTyped(properties.error());
+  if (!properties) {
+    demandTyped(properties.error());
+    return;
+  }
   std::string text;
   broker::config::BrokerConfig::Entries entries;
   Config config;

@@ -14,7 +14,10 @@ using namespace serdes;
 
 void checkFrame(Result<Frame> frame) {
   std::vector<std::int32_t> path, pathAgain;
-  if (!frame) return demandTyped(frame.error());
+  if (!frame) {
+    demandTyped(frame.error());
+    return;
+  }
   if (!frame->takeMessagePath(&path)) return;
   const SchemaId id = frame->id();
   const auto tag = SchemaTag::of({id.number, id.guid ? uuidText(*id.guid) : ""},

@@ -5,7 +5,10 @@
 
 void klamm::fuzz::run(BytesView input) {
   const auto frame = protocol::parseRequest(Buffer::copyOf(input));
-  if (!frame) return demandTyped(frame.error());
+  if (!frame) {
+    demandTyped(frame.error());
+    return;
+  }
   if (frame->api == nullptr || !frame->api->versions.contains(frame->version())) return;
   roundTrip(*frame->api->request, frame->body, frame->version());
 }

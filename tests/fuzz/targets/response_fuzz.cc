@@ -41,7 +41,10 @@ void klamm::fuzz::run(BytesView bytes) {
   if (api->key == protocol::ApiKey::Fetch) lookAhead(frame.view(), version);
   const auto id = protocol::correlationIdOf(frame.view());
   const auto parsed = protocol::parseResponse(frame, api->key, version);
-  if (!parsed) return demandTyped(parsed.error());
+  if (!parsed) {
+    demandTyped(parsed.error());
+    return;
+  }
   demand(id && *id == parsed->correlationId, "correlationIdOf() and parseResponse() disagree");
   roundTrip(*api->response, parsed->body, version);
 }

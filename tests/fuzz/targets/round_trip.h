@@ -10,7 +10,10 @@ namespace klamm::fuzz {
 inline void roundTrip(const protocol::MessageInfo& info, const Buffer& body, std::int16_t version) {
   protocol::test::AnyMessage message(info);
   const auto read = protocol::decodeInto(message.get(), body, version);
-  if (!read) return demandTyped(read.error());
+  if (!read) {
+    demandTyped(read.error());
+    return;
+  }
   demand(*read <= body.size(), "read beyond the end:", info.name);
 
   const protocol::ConstMessage decoded = std::as_const(message).get();

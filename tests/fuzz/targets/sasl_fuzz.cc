@@ -20,7 +20,10 @@ void attackServer(security::ServerMechanism& mechanism, std::string_view first, 
   const auto server = mechanism.begin();
   for (const std::string_view message : {first, second}) {
     const auto step = server->evaluate(message);
-    if (!step) return demandTyped(step.error());
+    if (!step) {
+      demandTyped(step.error());
+      return;
+    }
     demand(!step->identity, "a login without the password");
   }
 }
@@ -31,7 +34,10 @@ void attackClient(std::string_view first, std::string_view second) {
   const auto client = kPassword->begin("").value();
   for (const std::string_view challenge : {first, second}) {
     const auto next = client->respond(challenge);
-    if (!next) return demandTyped(next.error());
+    if (!next) {
+      demandTyped(next.error());
+      return;
+    }
     demand(next->has_value(), "a server without the credential was accepted");
   }
 }

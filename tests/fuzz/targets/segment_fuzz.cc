@@ -69,7 +69,10 @@ void exercise(PartitionLog& log) {
   const auto batch = builder.close({});
   const std::int64_t end = log.logEndOffset();
   const AppendResult appended = log.appendAsLeader(*batch, {.leaderEpoch = 1 << 30, .nowMillis = kNow});
-  if (appended.error) return fuzz::demandTyped(appended.error);
+  if (appended.error) {
+    fuzz::demandTyped(appended.error);
+    return;
+  }
   fuzz::demand(appended.baseOffset == end && log.logEndOffset() == end + 1, "an append got the wrong offset");
 }
 
@@ -91,7 +94,10 @@ void klamm::fuzz::run(BytesView bytes) {
     disk.put(std::string(kDirectory) + "/" + std::string(kFiles[i]), written.text());
   }
   auto log = open(disk, flags);
-  if (!log) return demandTyped(log.error());
+  if (!log) {
+    demandTyped(log.error());
+    return;
+  }
   // After an unclean stop with recovery point 0, recovery has checked every batch.
   const bool isRecovered = (flags & (1U | 4U)) == 0;
   const auto before = walk(**log, isRecovered);
@@ -101,7 +107,10 @@ void klamm::fuzz::run(BytesView bytes) {
 
   test::MemoryDisk after(disk);  // killed here
   auto again = open(after, flags & ~1U);
-  if (!again) return demandTyped(again.error());
+  if (!again) {
+    demandTyped(again.error());
+    return;
+  }
   if (isRecovered) demand((*again)->logEndOffset() == end, "a second recovery gives a different log end offset");
   exercise(**again);
   if (const Status closed = (*again)->close(); !closed) demandTyped(closed.error());

@@ -236,7 +236,10 @@ void FaultyDisk::losePower() {
   changes_.clear();
   const std::uint64_t percent = kShares[random_->below(std::size(kShares))];
   const auto restore = [&](const auto& self, const NodePtr& node) -> void {
-    if (!node->isDirectory) return node->file.losePower(*random_, percent);
+    if (!node->isDirectory) {
+      node->file.losePower(*random_, percent);
+      return;
+    }
     node->seen = node->stored;
     for (const auto& [name, child] : node->seen) self(self, child);
   };

@@ -65,7 +65,8 @@ class Run {
           log_.failure(fmt::format("the broker exited with code {} after SIGTERM", code));
         break;
       case ResetAll:
-        return proxy_.resetAll();
+        proxy_.resetAll();
+        return;
       case Silence:
         proxy_.setMode(FaultProxy::Mode::Silent);
         break;

@@ -277,22 +277,70 @@ class ConsumerCalls {
 
   void change(const Text& verb, const Words& args) {
     const auto listener = [&] { return std::make_shared<Listener>(*this, args.at(0)); };
-    if (verb == "subscribe") return consumer_.subscribe(after(args, 1), listener());
-    if (verb == "subscribePattern") return consumer_.subscribePattern(args.at(1), listener());
-    if (verb == "subscribeOnBroker") return consumer_.subscribe(SubscriptionPattern{args.at(1)}, listener());
-    if (verb == "keepGroupMetadata") return static_cast<void>(kept_ = consumer_.groupMetadata());
-    if (verb == "unsubscribe") return consumer_.unsubscribe();
-    if (verb == "assign") return consumer_.assign(partitionsOf(args));
-    if (verb == "seek") return consumer_.seek(partitionOf(args.at(0)), std::stoll(valueOf(args.at(0))));
-    if (verb == "seekToBeginning") return consumer_.seekToBeginning(partitionsOf(args));
-    if (verb == "seekToEnd") return consumer_.seekToEnd(partitionsOf(args));
-    if (verb == "pause") return consumer_.pause(partitionsOf(args));
-    if (verb == "resume") return consumer_.resume(partitionsOf(args));
-    if (verb == "commitSync") return args.empty() ? consumer_.commitSync() : consumer_.commitSync(offsetsOf(args));
-    if (verb == "enforceRebalance") return consumer_.enforceRebalance();
-    if (verb == "wakeup") return consumer_.wakeup();
-    if (verb == "close") return consumer_.close(closeOptionsOf(args));
-    if (verb == "accept") return strict_->accepted.insert(args.begin(), args.end());
+    if (verb == "subscribe") {
+      consumer_.subscribe(after(args, 1), listener());
+      return;
+    }
+    if (verb == "subscribePattern") {
+      consumer_.subscribePattern(args.at(1), listener());
+      return;
+    }
+    if (verb == "subscribeOnBroker") {
+      consumer_.subscribe(SubscriptionPattern{args.at(1)}, listener());
+      return;
+    }
+    if (verb == "keepGroupMetadata") {
+      static_cast<void>(kept_ = consumer_.groupMetadata());
+      return;
+    }
+    if (verb == "unsubscribe") {
+      consumer_.unsubscribe();
+      return;
+    }
+    if (verb == "assign") {
+      consumer_.assign(partitionsOf(args));
+      return;
+    }
+    if (verb == "seek") {
+      consumer_.seek(partitionOf(args.at(0)), std::stoll(valueOf(args.at(0))));
+      return;
+    }
+    if (verb == "seekToBeginning") {
+      consumer_.seekToBeginning(partitionsOf(args));
+      return;
+    }
+    if (verb == "seekToEnd") {
+      consumer_.seekToEnd(partitionsOf(args));
+      return;
+    }
+    if (verb == "pause") {
+      consumer_.pause(partitionsOf(args));
+      return;
+    }
+    if (verb == "resume") {
+      consumer_.resume(partitionsOf(args));
+      return;
+    }
+    if (verb == "commitSync") {
+      args.empty() ? consumer_.commitSync() : consumer_.commitSync(offsetsOf(args));
+      return;
+    }
+    if (verb == "enforceRebalance") {
+      consumer_.enforceRebalance();
+      return;
+    }
+    if (verb == "wakeup") {
+      consumer_.wakeup();
+      return;
+    }
+    if (verb == "close") {
+      consumer_.close(closeOptionsOf(args));
+      return;
+    }
+    if (verb == "accept") {
+      strict_->accepted.insert(args.begin(), args.end());
+      return;
+    }
     throw std::invalid_argument("unknown consumer call " + verb);
   }
 
@@ -367,13 +415,34 @@ class ShareCalls {
   static Text outcome(const Error& error) { return error ? exceptionName(error) + " " : "ok "; }
 
   void change(const Text& verb, const Words& args) {
-    if (verb == "acknowledge" || verb == "acknowledgeOffset") return acknowledge(args.at(0), args.at(1));
-    if (verb == "commitAsync") return consumer_.commitAsync();
-    if (verb == "subscribe") return consumer_.subscribe(args);
-    if (verb == "unsubscribe") return consumer_.unsubscribe();
-    if (verb == "wakeup") return consumer_.wakeup();
-    if (verb == "close") return consumer_.close();
-    if (verb == "accept") return strict_->accepted.insert(args.begin(), args.end());
+    if (verb == "acknowledge" || verb == "acknowledgeOffset") {
+      acknowledge(args.at(0), args.at(1));
+      return;
+    }
+    if (verb == "commitAsync") {
+      consumer_.commitAsync();
+      return;
+    }
+    if (verb == "subscribe") {
+      consumer_.subscribe(args);
+      return;
+    }
+    if (verb == "unsubscribe") {
+      consumer_.unsubscribe();
+      return;
+    }
+    if (verb == "wakeup") {
+      consumer_.wakeup();
+      return;
+    }
+    if (verb == "close") {
+      consumer_.close();
+      return;
+    }
+    if (verb == "accept") {
+      strict_->accepted.insert(args.begin(), args.end());
+      return;
+    }
     throw std::invalid_argument("unknown share consumer call " + verb);
   }
 
@@ -405,13 +474,34 @@ class ProducerCalls {
 
  private:
   void change(const Text& verb, const Words& args) {
-    if (verb == "send") return send(args);
-    if (verb == "flush") return producer_.flush();
-    if (verb == "initTransactions") return producer_.initTransactions();
-    if (verb == "beginTransaction") return producer_.beginTransaction();
-    if (verb == "commitTransaction") return producer_.commitTransaction();
-    if (verb == "abortTransaction") return producer_.abortTransaction();
-    if (verb == "close") return producer_.close();
+    if (verb == "send") {
+      send(args);
+      return;
+    }
+    if (verb == "flush") {
+      producer_.flush();
+      return;
+    }
+    if (verb == "initTransactions") {
+      producer_.initTransactions();
+      return;
+    }
+    if (verb == "beginTransaction") {
+      producer_.beginTransaction();
+      return;
+    }
+    if (verb == "commitTransaction") {
+      producer_.commitTransaction();
+      return;
+    }
+    if (verb == "abortTransaction") {
+      producer_.abortTransaction();
+      return;
+    }
+    if (verb == "close") {
+      producer_.close();
+      return;
+    }
     throw std::invalid_argument("unknown producer call " + verb);
   }
 

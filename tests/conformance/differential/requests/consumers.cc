@@ -315,10 +315,19 @@ class ConsumerSteps final : public GroupSteps {
 
   void addSteps() {
     isClassic_ = chance_.percent(classicPercent_);
-    if (chance_.percent(35)) return steps_.push_back(offsetsOrAdmin());
-    if (!isClassic_) return steps_.push_back(stepFor(chance_.percent(10) ? departure(member()) : beat()));
+    if (chance_.percent(35)) {
+      steps_.push_back(offsetsOrAdmin());
+      return;
+    }
+    if (!isClassic_) {
+      steps_.push_back(stepFor(chance_.percent(10) ? departure(member()) : beat()));
+      return;
+    }
     const std::size_t kind = chance_.weighted({55, 20, 17, 8});
-    if (kind > 0) return steps_.push_back(kind == 1 ? sync() : kind == 2 ? heartbeat() : leave());
+    if (kind > 0) {
+      steps_.push_back(kind == 1 ? sync() : kind == 2 ? heartbeat() : leave());
+      return;
+    }
     const Member who = member();
     steps_.push_back(joinOf(who));
     if (chance_.percent(75)) steps_.push_back(syncOf(who));

@@ -121,7 +121,10 @@ TEST_F(ParallelRun, ALossStopsTheHandlerAndItsRecordComesAgain) {
   Parallel consumer(config.set("heartbeat.interval.ms", 50).set("session.timeout.ms", 6000), {.drainTimeout = 1h});
   int calls = 0;
   consumer.run({"jobs"}, [&](const auto&, Attempt& attempt) {
-    if (++calls == 2) return consumer.stop();
+    if (++calls == 2) {
+      consumer.stop();
+      return;
+    }
     cluster.failRequests("Heartbeat", ErrorCode::IllegalGeneration);
     awaitAbandonment(attempt);
   });
@@ -134,7 +137,10 @@ TEST_F(ParallelRun, ADelayHoldsARecordButNotUntilATimestampFarAhead) {
   send("ahead", systemClock().wallMillis() + 3'000'000);
   Parallel consumer(config, {.delay = 1h, .topicDelays = {{"jobs", 1s}}});
   consumer.run({"jobs"}, [&](const auto& record) {
-    if (record.value == "ahead") return consumer.stop();
+    if (record.value == "ahead") {
+      consumer.stop();
+      return;
+    }
     EXPECT_GE(systemClock().wallMillis(), record.timestamp + 1000);
   });
 }
@@ -185,7 +191,8 @@ TEST_F(ParallelRun, NoHandlerStartsWhileTheSessionMayHaveExpired) {
   consumer.run({"jobs"}, [&](const auto& record) {
     if (record.value == "second") {
       EXPECT_TRUE(isHealed);
-      return consumer.stop();
+      consumer.stop();
+      return;
     }
     quick.holdRequests("ConsumerGroupHeartbeat");
     quick.awaitHeld("ConsumerGroupHeartbeat");

@@ -49,7 +49,8 @@ struct ObservedText final : Serializer<Text>, Deserializer<Text> {
 void repeatOnTimeout(const std::function<void()>& call) {
   for (int attempt = 1;; ++attempt) {
     try {
-      return call();
+      call();
+      return;
     } catch (const TimeoutException&) {
       if (attempt == 100) throw;
     }

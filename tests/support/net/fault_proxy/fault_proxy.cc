@@ -104,9 +104,15 @@ class FaultProxy::Link {
     if (side.ended) return;
     static thread_local std::array<std::byte, kReadSize> room;
     const ssize_t got = ::recv(side.socket.get(), room.data(), room.size(), 0);
-    if (got > 0) return side.pipe.push(BytesView(room).first(static_cast<std::size_t>(got)), now);
+    if (got > 0) {
+      side.pipe.push(BytesView(room).first(static_cast<std::size_t>(got)), now);
+      return;
+    }
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (got < 0 || side.pipe.isSilent() || sides_[1 - from].socket.get() < 0) return end(got < 0);
+    if (got < 0 || side.pipe.isSilent() || sides_[1 - from].socket.get() < 0) {
+      end(got < 0);
+      return;
+    }
     side.ended = true;
     side.pipe.end();
   }
@@ -127,15 +133,20 @@ class FaultProxy::Link {
           return;
         case FaultyPipe::Kind::Close:
           if (!side.ended) ++counts.cuts;
-          return end(false);
+          end(false);
+          return;
         case FaultyPipe::Kind::Reset:
           ++counts.resets;
-          return end(true);
+          end(true);
+          return;
         case FaultyPipe::Kind::Write:
           break;
       }
       const ssize_t sent = ::send(to.socket.get(), step.bytes.data(), step.bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-      if (sent < 0 && errno != EAGAIN && errno != EINTR) return end(true);
+      if (sent < 0 && errno != EAGAIN && errno != EINTR) {
+        end(true);
+        return;
+      }
       if (sent < static_cast<ssize_t>(step.bytes.size())) to.full = true;
       if (sent <= 0) return;
       counts.bytes += static_cast<std::uint64_t>(sent);
