@@ -89,7 +89,8 @@ PendingRecord* Dispatcher::nextWork(PendingRecord* succeeded) {
   const MutexLock lock(mutex_);
   if (succeeded != nullptr) scheduler_.succeed(*succeeded);
   while (!isClosed_) {
-    PendingRecord* pending = mayStart() ? &scheduler_.start() : nullptr;
+    PendingRecord* pending = nullptr;
+    if (mayStart()) pending = &scheduler_.start();
     wakeThreads();
     if (pending != nullptr) return pending;
     ++idleWorkers_;

@@ -27,7 +27,7 @@ std::string headerName(std::string_view prefix, std::string_view name) { return 
 
 std::string bigEndianBytes(std::int64_t number, std::size_t size) {
   std::string bytes;
-  while (size-- > 0) bytes.push_back(static_cast<char>(number >> (8 * size)));
+  for (std::size_t left = size; left > 0; --left) bytes.push_back(static_cast<char>(number >> (8 * (left - 1))));
   return bytes;
 }
 

@@ -134,7 +134,10 @@ Error Processor::step() {
     if (Error error = commitAsync(now)) return error;
   }
   const TimePoint nextCheck = resets.empty() ? TimePoint::max() : now + kCheckInterval;
-  return poll(std::min({nextDue, nextCommit_, nextCheck, followSession(now), grantFetch(now)}));
+  const TimePoint nextWork = std::min({nextDue, nextCommit_, nextCheck});
+  const TimePoint nextSessionCheck = followSession(now);
+  const TimePoint nextGrant = grantFetch(now);
+  return poll(std::min({nextWork, nextSessionCheck, nextGrant}));
 }
 
 TimePoint Processor::followSession(TimePoint now) {
@@ -143,7 +146,9 @@ TimePoint Processor::followSession(TimePoint now) {
   const BootTime end =
       std::min(consumer_->sessionRenewedAt() + settings_.sessionTimeout, bootTime + settings_.maxPollInterval);
   dispatcher_->startUntil(end);
-  if (std::exchange(hasSession_, bootTime < end) && !hasSession_ && !assigned().empty())
+  const bool hadSession = hasSession_;
+  hasSession_ = bootTime < end;
+  if (hadSession && !hasSession_ && !assigned().empty())
     log_.warn("no handler starts until the group's coordinator confirms that the session has not expired");
   return now + (hasSession_ ? std::max((end - bootTime) / 2, kCheckInterval) : kCheckInterval);
 }
@@ -199,8 +204,12 @@ void Processor::reportSlowHandlers(TimePoint now) {
   nextHandlerCheck_ = now + kHandlerCheckInterval;
   const Error cause(ErrorCode::None, "its handler has not finished, so no later offset is committed");
   for (const auto& [partition, offset] :
-       dispatcher_->with([](Scheduler& scheduler) { return scheduler.blockingOffsets(); }))
-    offset < 0 ? handlers_.succeed(partition, now) : handlers_.fail(partition, cause, now, {.offset = offset});
+       dispatcher_->with([](Scheduler& scheduler) { return scheduler.blockingOffsets(); })) {
+    if (offset < 0)
+      handlers_.succeed(partition, now);
+    else
+      handlers_.fail(partition, cause, now, {.offset = offset});
+  }
 }
 
 void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Progress>& progress, const Error& error) {
@@ -227,7 +236,9 @@ void Processor::onPartitionsAssigned(const TopicPartitions& partitions) {
   for (const TopicPartition& partition : partitions) {
     if (missingTopics_.contains(partition.topic)) appeared.insert(partition.topic);
   }
-  if (const Error error = appeared.empty() ? Error() : subscribe(appeared)) dispatcher_->abort(exceptionOf(error));
+  if (!appeared.empty()) {
+    if (const Error error = subscribe(appeared)) dispatcher_->abort(exceptionOf(error));
+  }
   followSession(clock_.now());
   dispatcher_->with([&](Scheduler& scheduler) {
     for (const TopicPartition& partition : partitions) {

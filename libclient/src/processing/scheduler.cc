@@ -56,7 +56,8 @@ Assignment* Scheduler::find(const TopicPartition& partition) const {
 
 void Scheduler::assign(const TopicPartition& partition, std::shared_ptr<const Stage> stage) {
   if (current_.contains(partition)) return;
-  Assignment& assignment = assignments_[++lastNumber_];
+  ++lastNumber_;
+  Assignment& assignment = assignments_[lastNumber_];
   assignment.partition = partition;
   assignment.stage = std::move(stage);
   assignment.number = lastNumber_;
@@ -72,12 +73,13 @@ TopicPartitions Scheduler::assigned() const {
 void Scheduler::drain(const TopicPartitions& partitions) {
   for (const TopicPartition& partition : partitions) {
     Assignment* assignment = find(partition);
-    if (assignment == nullptr || std::exchange(assignment->isDraining, true)) continue;
+    if (assignment == nullptr || assignment->isDraining) continue;
+    assignment->isDraining = true;
     assignment->ready.clear();
     activeInDraining_ += assignment->active;
   }
-  std::erase_if(turns_, [](const Assignment* one) { return one->isDraining; });
-  std::erase_if(timers_, [](const PendingRecord* one) { return one->assignment->isDraining; });
+  std::erase_if(turns_, [](const Assignment* assignment) { return assignment->isDraining; });
+  std::erase_if(timers_, [](const PendingRecord* pending) { return pending->assignment->isDraining; });
   std::make_heap(timers_.begin(), timers_.end(), isDueLater);
 }
 
@@ -85,17 +87,19 @@ std::vector<std::stop_source> Scheduler::abandon() {
   std::vector<std::stop_source> stops;
   stops.reserve(current_.size());
   counts_.abandoned += std::exchange(activeInDraining_, 0);
-  std::erase_if(failed_, [](const FailedRecord& one) { return one.pending->assignment->isDraining; });
-  std::erase_if(resumed_, [this](const TopicPartition& one) { return find(one)->isDraining; });
+  std::erase_if(failed_, [](const FailedRecord& failed) { return failed.pending->assignment->isDraining; });
+  std::erase_if(resumed_, [this](const TopicPartition& partition) { return find(partition)->isDraining; });
   for (auto at = current_.begin(); at != current_.end();) {
-    Assignment& assignment = *(at++)->second;
+    Assignment& assignment = *at->second;
+    ++at;
     if (!assignment.isDraining) continue;
     current_.erase(assignment.partition);
     assignment.isAbandoned = true;
     if (assignment.paused) --counts_.paused;
     stops.push_back(assignment.stop);
     for (auto next = assignment.unfinished.begin(); next != assignment.unfinished.end();) {
-      PendingRecord& pending = *next++;
+      PendingRecord& pending = *next;
+      ++next;
       if (pending.state != PendingRecord::State::Running && pending.state != PendingRecord::State::Forwarding)
         remove(pending);
     }
@@ -252,8 +256,11 @@ void Scheduler::makeReady(PendingRecord& pending) {
 }
 
 void Scheduler::deactivate(Assignment& assignment) noexcept {
+  KLAMM_CHECK(assignment.active > 0);
   --assignment.active;
-  if (assignment.isDraining && !assignment.isAbandoned && --activeInDraining_ == 0) needsPoll_ = true;
+  if (!assignment.isDraining || assignment.isAbandoned) return;
+  --activeInDraining_;
+  if (activeInDraining_ == 0) needsPoll_ = true;
 }
 
 void Scheduler::remove(PendingRecord& pending) {
@@ -261,6 +268,7 @@ void Scheduler::remove(PendingRecord& pending) {
   Assignment& assignment = *pending.assignment;
   assignment.bytes -= pending.bytes;
   counts_.bytes -= pending.bytes;
+  KLAMM_CHECK(0 <= assignment.bytes && assignment.bytes <= counts_.bytes);
   --counts_.buffered;
   removed_.splice(removed_.end(), assignment.unfinished, pending.self);
   if (successor != nullptr) release(*successor);
@@ -276,8 +284,10 @@ void Scheduler::finish(PendingRecord& pending, std::int64_t& total) {
   }
   ++total;
   maybeResume(assignment);
-  if (!wantsCommit_ && firstUnfinished(assignment) - assignment.sentSequence > options_.maxUncommittedRecords / 4)
-    wantsCommit_ = needsPoll_ = true;
+  if (!wantsCommit_ && firstUnfinished(assignment) - assignment.sentSequence > options_.maxUncommittedRecords / 4) {
+    wantsCommit_ = true;
+    needsPoll_ = true;
+  }
 }
 
 // ---- handlers -------------------------------------------------------------------------------------------------------
@@ -288,6 +298,7 @@ bool Scheduler::canStart() const noexcept {
 
 PendingRecord& Scheduler::start() {
   Assignment& assignment = *turns_.front();
+  KLAMM_CHECK(!assignment.isDraining);
   auto& ready = assignment.ready;
   if (ready.size() > 1) turns_.push_back(&assignment);
   turns_.pop_front();
@@ -377,9 +388,9 @@ Scheduler::FailureAction Scheduler::forwarded(PendingRecord& pending, bool isDea
 // ---- commits --------------------------------------------------------------------------------------------------------
 
 bool Scheduler::isAnySafe(const OffsetMap& positions) const {
-  return std::any_of(positions.begin(), positions.end(), [this](const auto& one) {
-    const Assignment* assignment = find(one.first);
-    return assignment != nullptr && safeOffset(*assignment, one.second).offset == one.second.offset;
+  return std::any_of(positions.begin(), positions.end(), [this](const auto& entry) {
+    const Assignment* assignment = find(entry.first);
+    return assignment != nullptr && safeOffset(*assignment, entry.second).offset == entry.second.offset;
   });
 }
 
@@ -391,7 +402,8 @@ Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& reset
     if (assignment == nullptr) continue;
     reviewPause(*assignment);
     OffsetAndMetadata offset = safeOffset(*assignment, position);
-    const std::int64_t sequence = assignment->sentSequence = firstUnfinished(*assignment);
+    const std::int64_t sequence = firstUnfinished(*assignment);
+    assignment->sentSequence = sequence;
     const bool isReset = offset.offset == position.offset && resets.contains(partition);
     if (!isReset && offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
     commit.progress.push_back({assignment->number, sequence, offset.offset});

@@ -72,7 +72,10 @@ struct Capacity {
   }
   [[nodiscard]] bool fits(std::int64_t bytes) const noexcept { return records > 0 && hasBytes(bytes); }
   void take(std::int64_t bytes) noexcept {
-    *this = {.records = records - 1, .ownBytes = ownBytes - bytes, .totalBytes = totalBytes - bytes, .isEmpty = false};
+    --records;
+    ownBytes -= bytes;
+    totalBytes -= bytes;
+    isEmpty = false;
   }
 };
 

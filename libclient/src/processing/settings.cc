@@ -150,8 +150,8 @@ Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const 
       KLAMM_TRY(requireTopicName(name, "the retry topic"));
       KLAMM_TRY(
           require(!sources.contains(name), "the consumer reads the retry topic '" + name + "' by itself: remove it"));
-      next = stages[name] =
-          std::make_shared<const Stage>(Stage{.topic = name, .source = source, .delay = *delay, .next = next});
+      next = std::make_shared<const Stage>(Stage{.topic = name, .source = source, .delay = *delay, .next = next});
+      stages[name] = next;
     }
     const auto own = options.topicDelays.find(source);
     const Millis delay = own != options.topicDelays.end() ? own->second : options.delay;

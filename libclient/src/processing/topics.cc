@@ -72,7 +72,7 @@ std::vector<NewTopic> missingTopics(const Settings& settings, const Stages& stag
   }
   copyMinIsr(configs, sources, deadLetters);
   if (!deadLetters.name.empty() && !sources.empty()) topics.push_back(std::move(deadLetters));
-  std::erase_if(topics, [&](const NewTopic& one) { return !found.at(one.name).error; });
+  std::erase_if(topics, [&](const NewTopic& topic) { return !found.at(topic.name).error; });
   for (NewTopic& topic : topics) topic.configs["cleanup.policy"] = "delete";
   return topics;
 }
@@ -91,17 +91,21 @@ struct TopicCreation {
   /// Calls `start(callback)` and waits for the result, or until the dispatcher stops.
   template <class T, class Start>
   Result<T> await(Start start) {
-    const auto state = std::make_shared<std::pair<std::atomic<bool>, T>>();
+    struct State {
+      std::atomic<bool> isDone = false;
+      T result = {};
+    };
+    const auto state = std::make_shared<State>();
     start([state, wake = &wake](T result) {
-      state->second = std::move(result);
-      state->first = true;
+      state->result = std::move(result);
+      state->isDone = true;
       wake->signal();
     });
-    while (!state->first) {
+    while (!state->isDone) {
       if (dispatcher.isStopping()) return fail(ErrorCode::Cancelled);
       wake.waitUntil(TimePoint::max());  // the admin client's timeout applies
     }
-    return std::move(state->second);
+    return std::move(state->result);
   }
 
   Status create(const std::vector<NewTopic>& topics) {

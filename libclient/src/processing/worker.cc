@@ -169,8 +169,10 @@ std::unique_ptr<detail::TakenAttempt> takeAttempt(const std::shared_ptr<Dispatch
 
 void runWorker(const std::shared_ptr<Dispatcher>& dispatcher, const detail::ParallelBackend::Handler& handler) {
   PendingRecord* succeeded = nullptr;
-  while (PendingRecord* pending = dispatcher->nextWork(succeeded))
-    succeeded = HandlerCall(dispatcher, *pending).run(handler) ? pending : nullptr;
+  while (PendingRecord* pending = dispatcher->nextWork(succeeded)) {
+    const bool hasSucceeded = HandlerCall(dispatcher, *pending).run(handler);
+    succeeded = hasSucceeded ? pending : nullptr;
+  }
 }
 
 }  // namespace klamm::processing
