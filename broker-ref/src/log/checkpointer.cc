@@ -97,8 +97,9 @@ void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& liste
       directory.cleanEpoch = -1;  // the partition directory was removed externally
       if (partition->topic == kMetadataLogTopic) continue;
       noteRemoved(*partition);
-      if (directory.cleanShutdown)
-        orphans_.try_emplace(*partition, Orphan{&directory}).first->second.offsets.*field = offset;
+      if (!directory.cleanShutdown) continue;
+      Orphan& orphan = orphans_.try_emplace(*partition, Orphan{&directory}).first->second;
+      orphan.offsets.*field = offset;
     }
   };
   readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);
@@ -118,7 +119,8 @@ void Checkpointer::readHistories(LogDirectory& directory) {
     const std::int64_t end = std::max(replaced[name], offsets.cleanedUpTo);
     // Any gap may hide a deletion if Apache Kafka has cleaned the log since, or if a file is damaged.
     const std::int64_t saved = gone.contains(name) ? gone.at(name) : end;
-    offsets.history = {end, end == replaced[name] ? saved : std::max(saved, end)};
+    offsets.history = CompactionHistory{.replacedBelow = end,
+                                        .deletionsGoneBelow = end == replaced[name] ? saved : std::max(saved, end)};
   }
 }
 
@@ -137,7 +139,8 @@ void Checkpointer::readCleanerOffsets(LogDirectory& directory) {
 }
 
 Checkpointer::Contents Checkpointer::collect() {
-  Contents all{.without = stale_, .number = ++collected_};
+  ++collected_;
+  Contents all{.without = stale_, .number = collected_};
   for (LogDirectory& directory : directories_.all())
     if (directory.online) collect(directory, all);
   std::erase_if(all.files, [this](const auto& item) {  // an idle broker writes nothing
@@ -161,7 +164,8 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
     if (partition.topic == kMetadataLogTopic) continue;
     while (open != logs_.end() && open->first < partition) ++open;
     if (open != logs_.end() && open->first == partition) {
-      PartitionLog* log = open++->second.log.get();
+      PartitionLog* log = open->second.log.get();
+      ++open;
       // Kafka writes the log start only if it is above the first segment's base. We always write it, because a power
       // loss may leave only some of the earlier segments.
       const std::int64_t start = log->logStartOffset();

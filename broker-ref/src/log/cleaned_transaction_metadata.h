@@ -28,8 +28,8 @@ class CleanedTransactionMetadata {
   /// Returns the aborted transaction that this batch or marker belongs to, or null.
   [[nodiscard]] const AbortedTransaction* abortOf(const record::BatchHeader& batch) const noexcept {
     if (!batch.isTransactional()) return nullptr;
-    const auto next = std::partition_point(aborted_.begin(), aborted_.end(), [&](const AbortedTransaction& one) {
-      return keyOf(one) < std::pair(batch.producerId, batch.baseOffset);
+    const auto next = std::partition_point(aborted_.begin(), aborted_.end(), [&](const AbortedTransaction& aborted) {
+      return keyOf(aborted) < std::pair(batch.producerId, batch.baseOffset);
     });
     const bool contains =
         next != aborted_.end() && next->producerId == batch.producerId && next->firstOffset <= batch.lastOffset();

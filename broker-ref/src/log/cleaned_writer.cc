@@ -9,7 +9,10 @@ namespace {
 template <class Change>
 [[nodiscard]] Status changeDirectory(const CleaningPlan& plan, Change change) {
   Status outcome = fail(ErrorCode::Cancelled, "the partition was deleted");
-  (void)plan.lease->use([&] { return outcome = change(); });
+  (void)plan.lease->use([&] {
+    outcome = change();
+    return outcome;
+  });
   return outcome;
 }
 

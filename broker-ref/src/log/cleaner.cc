@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "log/recompression.h"
 #include "log/transaction_marker.h"
 
@@ -46,7 +47,8 @@ Cleaner::Cleaner(CleaningPlan plan, const Options& options)
 }
 
 Result<std::uint64_t> Cleaner::step() {
-  bytes_ = inflated_ = 0;
+  bytes_ = 0;
+  inflated_ = 0;
   // After a crash, an older ".cleaned" file would make this pass's swap look unfinished.
   if (!std::exchange(hasStarted_, true)) KLAMM_TRY(removeCleanedFiles(plan_));
   KLAMM_TRY(mapEnd_ ? copySome() : mapSome());
@@ -106,7 +108,9 @@ Status Cleaner::mapBatch(const RecordBatchView& batch) {
   if (header.isCompressed()) inflated_ += records.bytes().size();
   prefetchKeys(map_, records);
   for (record::RecordView record; records.next(record);) {
-    if (!record.key || record.offset < plan_.firstDirtyOffset || map_.put(*record.key, record.offset)) continue;
+    if (!record.key || record.offset < plan_.firstDirtyOffset) continue;
+    const bool fits = map_.put(*record.key, record.offset);
+    if (fits) continue;
     endMap(record.offset);
     return {};
   }
@@ -138,6 +142,7 @@ void Cleaner::startGroup() {
 
 Status Cleaner::copySome() {
   if (!writer_) startGroup();
+  KLAMM_CHECK(current_ <= groupEnd_ && groupEnd_ <= segmentCount_);
   while (current_ < groupEnd_ && bytes_ + inflated_ < stepBytes_) {
     KLAMM_TRY_ASSIGN(const auto batch, nextBatch());
     if (batch) KLAMM_TRY(copyBatch(*batch));
@@ -157,8 +162,10 @@ Status Cleaner::copyBatch(const RecordBatchView& batch) {
   if (!header.isControl()) {
     if (isUnmapped) return writer_->append(batch.bytes(), nullptr);
     transactions_.onData(header);
-  } else if (isUnmapped || !isMarker(header) || (header.count > 0 && transactions_.onMarker(header))) {
-    return writer_->append(batch.bytes(), transactions_.abortOf(header));
+  } else {
+    bool keepsUnchanged = isUnmapped || !isMarker(header);
+    if (!keepsUnchanged && header.count > 0) keepsUnchanged = transactions_.onMarker(header);
+    if (keepsUnchanged) return writer_->append(batch.bytes(), transactions_.abortOf(header));
   }
   const auto classifyMarker = [&](const record::RecordView&) { return verdictOnDeletion(header); };
   KLAMM_TRY_ASSIGN(BytesView kept,

@@ -22,10 +22,11 @@ constexpr const char* kLost = "/.klamm_lost";
 Result<DirectorySet> DirectorySet::open(const Options& options, const std::vector<std::string>& paths,
                                         const std::string& metadataPath) {
   DirectorySet set(options);
-  for (const std::string& path : paths) KLAMM_TRY(set.add(path, true));
+  for (const std::string& path : paths) KLAMM_TRY(set.add(path, /*holdsPartitions=*/true));
   if (!metadataPath.empty())
     set.metadata_ = static_cast<std::size_t>(std::find(paths.begin(), paths.end(), metadataPath) - paths.begin());
-  if (!metadataPath.empty() && set.metadata_ == paths.size()) KLAMM_TRY(set.add(metadataPath, false));
+  if (!metadataPath.empty() && set.metadata_ == paths.size())
+    KLAMM_TRY(set.add(metadataPath, /*holdsPartitions=*/false));
   KLAMM_TRY(set.readLost());
   return set;
 }
@@ -161,7 +162,7 @@ Status DirectorySet::markClean(const LogDirectory& directory, std::int64_t broke
 }
 
 std::int64_t DirectorySet::cleanBrokerEpoch() const {
-  const auto agrees = [this](const auto& one) { return one.cleanEpoch == directories_.front().cleanEpoch; };
+  const auto agrees = [this](const auto& directory) { return directory.cleanEpoch == directories_.front().cleanEpoch; };
   return std::all_of(directories_.begin(), directories_.end(), agrees) ? directories_.front().cleanEpoch : -1;
 }
 

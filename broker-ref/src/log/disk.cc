@@ -112,7 +112,8 @@ class SystemFile final : public File {
     return static_cast<std::uint64_t>(info.st_size);
   }
   Status sync() override {
-    if (syncs_ && platform::syncData(descriptor()) != 0) return reporter_->failed("cannot sync", path_, errno, false);
+    if (syncs_ && platform::syncData(descriptor()) != 0)
+      return reporter_->failed("cannot sync", path_, errno, /*mayBeTransient=*/false);
     return {};
   }
   void reserve(std::uint64_t size) override {
@@ -163,7 +164,8 @@ class SystemDisk final : public Disk {
   void watch(Watcher watcher) override { reporter_->set(std::move(watcher)); }
 
   Result<std::shared_ptr<File>> open(const std::string& path, OpenMode mode) override {
-    const int flags = mode == OpenMode::Read ? O_RDONLY : mode == OpenMode::Write ? O_RDWR : O_RDWR | O_CREAT;
+    int flags = mode == OpenMode::Read ? O_RDONLY : O_RDWR;
+    if (mode == OpenMode::Create) flags |= O_CREAT;
     const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
     if (descriptor < 0) return reporter_->failed("cannot open", path, errno);
     return std::make_shared<SystemFile>(reporter_, path, descriptor, syncs_);
@@ -194,9 +196,10 @@ class SystemDisk final : public Disk {
       struct stat info{};
       // file timestamps need not be synced
       const bool isFile = ::fstat(descriptor, &info) == 0 && S_ISREG(info.st_mode);
-      if ((isFile ? platform::syncData(descriptor) : platform::syncFile(descriptor)) == 0) continue;
+      const int result = isFile ? platform::syncData(descriptor) : platform::syncFile(descriptor);
+      if (result == 0) continue;
       // Some file systems, such as those that a VM shares with its host, cannot sync a directory.
-      if (isFile || errno != EINVAL) return reporter_->failed("cannot sync", path, errno, false);
+      if (isFile || errno != EINVAL) return reporter_->failed("cannot sync", path, errno, /*mayBeTransient=*/false);
     }
     return {};
   }
@@ -301,9 +304,9 @@ class SystemDisk final : public Disk {
     for (const std::string& path : paths) {
       struct stat info{};
       if (::stat(path.c_str(), &info) == 0 && info.st_dev == device)
-        (void)reporter_->failed("cannot sync the file system of", path, reason, false);
+        (void)reporter_->failed("cannot sync the file system of", path, reason, /*mayBeTransient=*/false);
     }
-    return reporter_->failed("cannot sync the file system of", paths.front(), reason, false);
+    return reporter_->failed("cannot sync the file system of", paths.front(), reason, /*mayBeTransient=*/false);
   }
 
   std::shared_ptr<FailureReporter> reporter_ = std::make_shared<FailureReporter>();

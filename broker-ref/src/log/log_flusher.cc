@@ -36,7 +36,8 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
   const std::int64_t now = std::chrono::duration_cast<Millis>(clock_->now().time_since_epoch()).count();
   std::size_t visited = 0;
   for (auto place = logs_.lower_bound(first); place != logs_.end(); ++place) {
-    if (++visited > kLogsPerFlush) {
+    ++visited;
+    if (visited > kLogsPerFlush) {
       flush->next = place->first;
       break;
     }

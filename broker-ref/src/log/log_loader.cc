@@ -28,8 +28,8 @@ std::optional<Uuid> topicIdIn(std::string_view text) {
 }
 
 /// Ids are random, so a one-character difference means a damaged file rather than a different id.
-bool areNearlyEqual(const Uuid& one, const Uuid& other) {
-  const std::string first = one.toString();
+bool areNearlyEqual(const Uuid& id, const Uuid& other) {
+  const std::string first = id.toString();
   const std::string second = other.toString();
   int different = 0;
   for (std::size_t i = 0; i < first.size(); ++i) different += first[i] == second[i] ? 0 : 1;
@@ -283,8 +283,11 @@ void LogLoader::loadEarlierBatches(PartitionLog& log, std::int64_t covered) {
   // Walk back from `covered` until the segments add up to at least kEarlierBatchBytes.
   auto place = log.segments_.lower_bound(covered);
   if (place == log.segments_.begin()) return;
-  std::uint64_t bytes = (--place)->second->size();
-  while (bytes < kEarlierBatchBytes && place != log.segments_.begin()) bytes += (--place)->second->size();
+  std::uint64_t bytes = 0;
+  while (bytes < kEarlierBatchBytes && place != log.segments_.begin()) {
+    --place;
+    bytes += place->second->size();
+  }
   std::uint64_t position = 0;
   for (std::int64_t back = 64; bytes > kEarlierBatchBytes; back *= 4) {
     const std::int64_t offset = std::max(place->first, covered - back);
@@ -293,18 +296,19 @@ void LogLoader::loadEarlierBatches(PartitionLog& log, std::int64_t covered) {
     if (batch) position = batch->position;
     if (!batch || offset == place->first || bytes - position >= kEarlierBatchBytes) break;
   }
-  RecentBatches tail;
-  for (; place != log.segments_.end() && place->first < covered; ++place, position = 0) {
+  RecentBatches recent;
+  for (; place != log.segments_.end() && place->first < covered; ++place) {
     const Status read = place->second->forEachHeader(position, [&](const BatchHeader& header, std::uint64_t) {
-      if (header.baseOffset < covered) tail.note(header);
+      if (header.baseOffset < covered) recent.note(header);
       return header.baseOffset < covered;
     });
+    position = 0;
     if (read) continue;
     log.log_.warn("{}: segment {}: {}; producer state for earlier batches is lost, so retries of them will be rejected",
                   log.name_, place->first, read.error().context());
-    tail = {};
+    recent = {};
   }
-  log.producers_->addEarlierBatches(tail);
+  log.producers_->addEarlierBatches(recent);
 }
 
 Status LogLoader::loadTransactionIndexes(const std::vector<DirectoryEntry>& entries) {
@@ -337,8 +341,10 @@ Status LogLoader::replayProducers(PartitionLog& log, Segment& segment, std::uint
     const auto batch = segment.readBatch(
         {.position = static_cast<std::uint32_t>(at), .size = static_cast<std::uint32_t>(header.sizeInBytes())});
     read = batch ? batch->checkCrc() : fail(batch.error());
-    if (const auto marker = read ? TransactionMarker::of(*batch) : std::nullopt)
-      isRepaired |= log.noteMarker(segment, *marker, header.baseOffset) && header.baseOffset < log.recoveryPoint_;
+    if (const auto marker = read ? TransactionMarker::of(*batch) : std::nullopt) {
+      const bool wasMissing = log.noteMarker(segment, *marker, header.baseOffset);
+      if (wasMissing && header.baseOffset < log.recoveryPoint_) isRepaired = true;
+    }
     return read.has_value();
   }));
   KLAMM_TRY(read);

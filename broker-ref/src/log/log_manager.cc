@@ -166,7 +166,11 @@ void LogManager::confirmDirectory(const TopicPartition& partition, bool isReplic
   const std::string last = readAssignment(*options_.disk, path);
   if (last.empty() && !isReplicated) return;
   const std::string id = open.directory->id.toString();
-  open.isConfirmed = last == id || options_.disk->write(path + kAssignment, asBytes(id)).has_value();
+  if (last != id) {
+    const Status written = options_.disk->write(path + kAssignment, asBytes(id));
+    if (!written) return;
+  }
+  open.isConfirmed = true;
 }
 
 // --- removal ---------------------------------------------------------------------------------------------------------
@@ -257,11 +261,17 @@ Status LogManager::close() {
   Status first;
   const auto note = [&first](const Status& status) {
     if (!status && first) first = status;
-    return status.has_value();
   };
-  for (LogDirectory& directory : directories_.all())
-    if (directory.online && !note(flusher_.closeLogs(directory))) directory.needsRecovery = true;
-  if (note(directories_.saveLost()) && note(checkpointer_.saveNow())) {
+  for (LogDirectory& directory : directories_.all()) {
+    if (!directory.online) continue;
+    const Status closed = flusher_.closeLogs(directory);
+    note(closed);
+    if (!closed) directory.needsRecovery = true;
+  }
+  Status saved = directories_.saveLost();
+  if (saved) saved = checkpointer_.saveNow();
+  note(saved);
+  if (saved) {
     for (const LogDirectory& directory : directories()) {
       // Unopened logs were not recovered, so the directory stays unclean if the previous shutdown was.
       const bool isClean = !directory.needsRecovery && (directory.cleanShutdown || hasOpenedAll(directory));

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker::log {
 namespace {
 
@@ -53,6 +55,7 @@ bool OffsetMap::put(BytesView key, std::int64_t offset) {
     if (!makeRoom(table)) return false;
     at = table.find(hash);
     ++table.used;
+    KLAMM_CHECK(table.used < table.slots.size());  // a search ends at a free slot
   }
   table.slots[at] = {hash, offset};
   return true;

@@ -28,8 +28,10 @@ class OpenTransactions {
     return open_.empty() ? markerOffset + 1 : *open_.begin();
   }
   void onHighWatermark(std::int64_t offset) noexcept {
-    for (; !ended_.empty() && ended_.begin()->first < offset; ended_.erase(ended_.begin()))
+    while (!ended_.empty() && ended_.begin()->first < offset) {
       unstable_.erase(ended_.begin()->second);
+      ended_.erase(ended_.begin());
+    }
   }
   [[nodiscard]] std::int64_t lastStableOffset(std::int64_t logStart, std::int64_t highWatermark) const noexcept {
     return unstable_.empty() ? highWatermark : std::min(std::max(*unstable_.begin(), logStart), highWatermark);

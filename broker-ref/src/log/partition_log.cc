@@ -110,7 +110,8 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
 
 bool PartitionLog::noteMarker(Segment& segment, const TransactionMarker& marker, std::int64_t offset) {
   const auto aborted = producers_->endTransaction(marker, offset);
-  return aborted && segment.aborted().add(*aborted);
+  if (!aborted) return false;
+  return segment.aborted().add(*aborted);
 }
 
 SequenceVerdict PartitionLog::checkProducer(const StampedBatch& batch, const AppendOptions& options) const {
@@ -281,7 +282,7 @@ Status PartitionLog::truncateTo(std::int64_t offset) {
   while (segments_.rbegin()->first > offset) KLAMM_TRY(dropSegment(segments_.rbegin()->first));
   ++truncations_;
   active().setActive(true);
-  KLAMM_TRY(active().truncateTo(offset).map([](std::uint64_t) {}));
+  KLAMM_TRY(active().truncateTo(offset));
   KLAMM_TRY_ASSIGN(const std::int64_t end, active().readNextOffset());
   if (end < logStartOffset_) return truncateFullyAndStartAt(end);
   logEndOffset_ = end;
@@ -310,7 +311,9 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
     return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
   KLAMM_TRY(finishSwapAbove(0));
   ++truncations_;
-  cleanedUpTo_ = history_.replacedBelow = syncedEnd_ = 0;
+  cleanedUpTo_ = 0;
+  history_.replacedBelow = 0;
+  syncedEnd_ = 0;
   auto segment =
       std::make_unique<Segment>(disk_, directory_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
@@ -323,7 +326,10 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
     takeOffline(replaced.error());
     return replaced;
   }
-  logStartOffset_ = logEndOffset_ = highWatermark_ = recoveryPoint_ = offset;
+  logStartOffset_ = offset;
+  logEndOffset_ = offset;
+  highWatermark_ = offset;
+  recoveryPoint_ = offset;
   epochs_->clear();
   producers_->resetTo(offset);
   checkOffsets();
@@ -411,7 +417,8 @@ Result<ReadResult> PartitionLog::read(std::int64_t offset, std::size_t maxBytes,
     }
     KLAMM_TRY_ASSIGN(auto part, segment.range(first->position, length));
     result.records.add(std::move(part));
-    if (listsAborted && std::any_of(place, segments_.end(), [](auto& one) { return !one.second->aborted().empty(); })) {
+    if (listsAborted &&
+        std::any_of(place, segments_.end(), [](auto& entry) { return !entry.second->aborted().empty(); })) {
       KLAMM_TRY_ASSIGN(const std::int64_t after, offsetAt(place, first->position + length));
       result.aborted = abortedTransactions(offset, after);
     }
@@ -505,7 +512,7 @@ std::vector<SegmentSummary> PartitionLog::summaries() {
 
 std::int64_t PartitionLog::firstRetainedOffset(std::int64_t nowMillis) {
   if (failure_) return logStartOffset_;
-  const auto newest = [this](const SegmentSummary& one) { return segments_.at(one.baseOffset)->newestTime(); };
+  const auto newest = [this](const SegmentSummary& segment) { return segments_.at(segment.baseOffset)->newestTime(); };
   return std::max(logStartOffset_, log::firstRetainedOffset(summaries(), config_, highWatermark_, nowMillis, newest));
 }
 
@@ -553,7 +560,7 @@ CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyRepl
                     .segments = summaries(),
                     .firstDirtyOffset = firstDirtyOffset(),
                     .removesExpired = isFullyReplicated};
-  std::erase_if(plan.segments, [endOffset](const SegmentSummary& one) { return one.baseOffset >= endOffset; });
+  std::erase_if(plan.segments, [endOffset](const SegmentSummary& segment) { return segment.baseOffset >= endOffset; });
   history_.replacedBelow = std::max(history_.replacedBelow, endOffset);
   plan.aborted = abortedTransactions(plan.segments.front().baseOffset, endOffset);
   for (const auto& [id, entry] : producers_->all())

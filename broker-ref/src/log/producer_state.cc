@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/crc32c.h"
 #include "log/segment.h"
 
@@ -55,7 +56,8 @@ void ProducerEntry::add(const BatchMetadata& batch) {
     std::move(batches.begin() + 1, batches.end(), batches.begin());
     --count;
   }
-  batches[count++] = batch;
+  batches[count] = batch;
+  ++count;
 }
 
 const BatchMetadata* ProducerEntry::find(std::int32_t firstSequence, std::int32_t lastSequence) const noexcept {
@@ -189,7 +191,7 @@ void ProducerStates::clear() {
 void ProducerStates::expire(std::int64_t nowMillis, std::int64_t expirationMs) {
   for (auto& [id, verification] : verifications_)
     if (verification.lastSeen < 0) verification.lastSeen = nowMillis;
-  std::erase_if(verifications_, [&](const auto& one) { return nowMillis - one.second.lastSeen >= expirationMs; });
+  std::erase_if(verifications_, [&](const auto& entry) { return nowMillis - entry.second.lastSeen >= expirationMs; });
   for (auto place = producers_.begin(); place != producers_.end();) {
     ProducerEntry& entry = place->second;
     if (entry.lastSeen < 0) entry.lastSeen = nowMillis;
@@ -200,6 +202,7 @@ void ProducerStates::expire(std::int64_t nowMillis, std::int64_t expirationMs) {
 
 std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
   clear();
+  KLAMM_CHECK(std::is_sorted(snapshots_.begin(), snapshots_.end()));
   const std::size_t before = snapshots_.size();
   while (!snapshots_.empty() && snapshots_.back() > offset) {
     (void)disk_.remove(snapshotPath(snapshots_.back()));
@@ -216,20 +219,23 @@ std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
       producers_ = *std::move(decoded);
       for (const auto& [id, entry] : producers_)
         if (entry.currentTxnFirstOffset >= 0) transactions_.begin(entry.currentTxnFirstOffset);
-      restoredOffset_ = lastSnapshotOffset_ = mapEndOffset_ = at;
+      restoredOffset_ = at;
+      lastSnapshotOffset_ = at;
+      mapEndOffset_ = at;
       return at;
     }
     if (text) (void)disk_.remove(snapshotPath(at));  // keep an unreadable file, which may be intact
     snapshots_.pop_back();
   }
   restoredOffset_ = -1;
-  lastSnapshotOffset_ = mapEndOffset_ = from;
+  lastSnapshotOffset_ = from;
+  mapEndOffset_ = from;
   return from;
 }
 
-void ProducerStates::addEarlierBatches(const RecentBatches& tail) {
+void ProducerStates::addEarlierBatches(const RecentBatches& recent) {
   for (auto& [id, entry] : producers_) {
-    const ProducerEntry* seen = tail.find(id);
+    const ProducerEntry* seen = recent.find(id);
     // Skip the producer if the log's epoch or last batch differs from the snapshot's. The snapshot is authoritative.
     if (entry.count != 1 || seen == nullptr || seen->epoch != entry.epoch || !(*seen->last() == *entry.last()))
       continue;
@@ -342,7 +348,8 @@ Result<std::unordered_map<std::int64_t, ProducerEntry>> ProducerStates::decodeSn
     last.lastSequence = *in.read<std::int32_t>();
     last.lastOffset = *in.read<std::int64_t>();
     last.offsetDelta = *in.read<std::int32_t>();
-    last.timestamp = entry.lastTimestamp = *in.read<std::int64_t>();
+    last.timestamp = *in.read<std::int64_t>();
+    entry.lastTimestamp = last.timestamp;
     entry.coordinatorEpoch = *in.read<std::int32_t>();
     entry.currentTxnFirstOffset = *in.read<std::int64_t>();
     if (last.lastOffset >= 0) entry.add(last);

@@ -128,7 +128,7 @@ class ProducerStates {
   /// Returns the offset of the snapshot that the last restore() loaded, or -1.
   [[nodiscard]] std::int64_t restoredOffset() const noexcept { return restoredOffset_; }
   /// Adds earlier batches to producers that have only the one from the snapshot.
-  void addEarlierBatches(const RecentBatches& tail);
+  void addEarlierBatches(const RecentBatches& recent);
   /// Writes `<mapEndOffset>.snapshot` unless it is already current. The next flush makes it durable. Recovery detects
   /// an incomplete file by its CRC.
   [[nodiscard]] Status takeSnapshot();

@@ -24,7 +24,8 @@ Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std
   for (record::RecordView record; reader.next(record); at += record.sizeInBytes) {
     const RecordVerdict verdict = classify(record);
     if (verdict == RecordVerdict::Remove) {
-      records_.insert(records_.end(), std::exchange(uncopied, at + record.sizeInBytes), at);
+      records_.insert(records_.end(), uncopied, at);
+      uncopied = at + record.sizeInBytes;
       continue;
     }
     needsHorizon |= verdict == RecordVerdict::KeepUntilHorizon;

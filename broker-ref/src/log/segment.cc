@@ -427,10 +427,11 @@ bool Segment::shouldRoll(const RollParams& rules, std::size_t bytes, std::int64_
                          std::int64_t nowMillis) {
   const std::int64_t first = firstTimestamp();
   const std::int64_t waited = first >= 0 ? maxTimestamp - first : nowMillis - created_;
-  std::int64_t jumped = rules.ages.advancedSince(first >= 0 ? first : created_);
-  if (first >= 0) jumped -= rules.ages.advancedSince(std::max(first, maxTimestamp));
+  const std::int64_t advanced =
+      first >= 0 ? rules.ages.advancedSince(first) - rules.ages.advancedSince(std::max(first, maxTimestamp))
+                 : rules.ages.advancedSince(created_);
   const std::int64_t delta = lastOffset - baseOffset_;
-  return size_ + bytes > rules.segmentBytes || (size_ > 0 && waited > rules.segmentMs - jumped) ||
+  return size_ + bytes > rules.segmentBytes || (size_ > 0 && waited > rules.segmentMs - advanced) ||
          offsets_.isFull(rules.maxIndexBytes) || times_.isFull(rules.maxIndexBytes) || delta < 0 ||
          delta > std::numeric_limits<std::int32_t>::max();
 }

@@ -68,8 +68,15 @@ constexpr const char* kSwappedFiles[] = {".txnindex", ".timeindex", ".index", ".
 }  // namespace
 
 Status SwapStep::perform(Disk& disk, const std::string& directory, std::vector<std::string>& deleted) const {
-  const char* const from = kind == Kind::Commit ? kCleanedSuffix : kind == Kind::Retire ? "" : kSwapSuffix;
-  const char* const to = kind == Kind::Commit ? kSwapSuffix : kind == Kind::Retire ? ".deleted" : "";
+  const char* from = kSwapSuffix;
+  const char* to = "";
+  if (kind == Kind::Commit) {
+    from = kCleanedSuffix;
+    to = kSwapSuffix;
+  } else if (kind == Kind::Retire) {
+    from = "";
+    to = ".deleted";
+  }
   for (const std::int64_t base : segments) {
     for (const char* extension : extensions) {
       const std::string path = directory + "/" + segmentFileName(base, extension);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "base/check.h"
 
 namespace klamm::broker::log {
 namespace {
@@ -16,7 +17,9 @@ Result<bool> TransactionIndex::load(std::int64_t baseOffset, std::int64_t endOff
   KLAMM_TRY_ASSIGN(const std::string bytes, disk_.readText(path_));
   hasFile_ = true;
   ByteReader in(asBytes(bytes));
-  for (std::size_t left = bytes.size() / kEntryBytes; left > 0 && *in.read<std::int16_t>() == kVersion; --left) {
+  for (std::size_t left = bytes.size() / kEntryBytes; left > 0; --left) {
+    const auto version = *in.read<std::int16_t>();
+    if (version != kVersion) break;
     const auto next = [&in] { return *in.read<std::int64_t>(); };
     const AbortedTransaction entry{
         .producerId = next(), .firstOffset = next(), .lastOffset = next(), .lastStableOffset = next()};
@@ -47,6 +50,7 @@ void TransactionIndex::truncateTo(std::int64_t offset) {
 
 Status TransactionIndex::save() {
   if (!isDirty_) return {};
+  KLAMM_CHECK(saved_ <= entries_.size());
   if (entries_.empty()) {  // an empty file counts as damaged
     KLAMM_TRY(disk_.remove(path_));
     isDirty_ = false;
@@ -71,7 +75,7 @@ Status TransactionIndex::save() {
 
 bool TransactionIndex::collect(std::int64_t from, std::int64_t upTo, std::vector<AbortedTransaction>& out) const {
   auto entry = std::partition_point(entries_.begin(), entries_.end(),
-                                    [from](const AbortedTransaction& one) { return one.lastOffset < from; });
+                                    [from](const AbortedTransaction& aborted) { return aborted.lastOffset < from; });
   for (; entry != entries_.end(); ++entry) {
     if (entry->firstOffset < upTo) out.push_back(*entry);
     if (entry->lastStableOffset >= upTo) return true;

@@ -14,8 +14,8 @@ struct AbortedTransaction {
   std::int64_t producerId = -1;
   std::int64_t firstOffset = -1;
   std::int64_t lastOffset = -1;  ///< offset of the abort marker
-  std::int64_t lastStableOffset =
-      -1;  ///< all transactions that started below this offset had ended once the marker was written
+  /// All transactions that started below this offset had ended once the marker was written.
+  std::int64_t lastStableOffset = -1;
   friend bool operator==(const AbortedTransaction&, const AbortedTransaction&) = default;
 };
 

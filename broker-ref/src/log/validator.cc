@@ -113,10 +113,11 @@ Result<RecordBatchView> inTopicCodec(const RecordBatchView& batch, const AppendO
   const auto& target = config.compression;
   if (!target || static_cast<int>(target->type) == batch.header().compressionId()) return batch;
   const bool isOnLoop = options.maxDecompressed <= kMaxDecompressedInPlace;
-  const std::size_t limit = isOnLoop ? maxRecompressedInPlace(*target)
-                            : target->type == record::CompressionType::None
-                                ? static_cast<std::size_t>(config.maxMessageBytes)
-                                : maxRewrittenBytes(config.maxMessageBytes);
+  std::size_t limit = maxRewrittenBytes(config.maxMessageBytes);
+  if (isOnLoop)
+    limit = maxRecompressedInPlace(*target);
+  else if (target->type == record::CompressionType::None)
+    limit = static_cast<std::size_t>(config.maxMessageBytes);
   auto converted = recompress(batch, *target, limit);
   if (!converted) {
     isUnfinished = isOnLoop && converted.error().code() == ErrorCode::MessageTooLarge;

@@ -201,7 +201,7 @@ TEST_F(Compaction, DeleteHorizon) {
   const auto batch = record::RecordBatchView::parse(Buffer::copyOf(leader_.read(1, 1))).value();
   EXPECT_EQ(batch.header().baseTimestamp, kNow + 51'000);
   auto records = batch.records(1000).value();
-  for (record::RecordView one; records.next(one);) EXPECT_EQ(one.timestamp, kNow + one.offset - 1);
+  for (record::RecordView view; records.next(view);) EXPECT_EQ(view.timestamp, kNow + view.offset - 1);
   EXPECT_EQ(cleanAfter(50'999), "1:b=1 2:a=~! 3:c=1 5:z=z");
   EXPECT_EQ(cleanAfter(51'000), "1:b=1 3:c=1 6:z=z");
 }
@@ -332,10 +332,16 @@ TEST(CompactionRecovery, CrashInSwap) {
       EXPECT_FALSE(disk.peek(swap) && !disk.peek(inDirectory(kLog0)) &&
                    disk.peek(inDirectory(segmentFileName(0, ".txnindex"))))
           << "Apache Kafka's recovery would delete this index";
-      seed == 0 ? disk.restartProcess() : disk.losePower();
+      if (seed == 0)
+        disk.restartProcess();
+      else
+        disk.losePower();
       disk.endProcessAfter(1 + calls % 24);  // recovery is interrupted too
       (void)open(disk, end);
-      seed == 0 ? disk.restartProcess() : disk.losePower();
+      if (seed == 0)
+        disk.restartProcess();
+      else
+        disk.losePower();
       auto reopened = open(disk, end);
       ASSERT_TRUE(reopened) << reopened.error().message();
       std::string content = contentOf(**reopened);

@@ -23,11 +23,11 @@ TEST(PartitionLog, AssignsConsecutiveOffsetsAndTheLeaderEpoch) {
   const LogUnderTest log(disk);
   const Buffer first = batchOf({.records = 3});
   const std::vector<std::byte> asSent(first.data(), first.data() + first.size());
-  const AppendResult one = log.append(first, 7);
+  const AppendResult firstResult = log.append(first, 7);
   const AppendResult two = log.append(batchOf({.records = 2}), 7);
-  EXPECT_FALSE(one.error);
-  EXPECT_EQ(one.baseOffset, 0);
-  EXPECT_EQ(one.lastOffset, 2);
+  EXPECT_FALSE(firstResult.error);
+  EXPECT_EQ(firstResult.baseOffset, 0);
+  EXPECT_EQ(firstResult.lastOffset, 2);
   EXPECT_EQ(two.baseOffset, 3);
   EXPECT_EQ(log->logEndOffset(), 5);
   EXPECT_THAT(log.records(), testing::SizeIs(5));
@@ -199,10 +199,10 @@ TEST(PartitionLog, RecordsBefore1970CountAsHavingNoTimestamp) {
 
 TEST(PartitionLog, FindsTheFirstRecordAtOrAfterATimestamp) {
   MemoryDisk disk;
-  const Buffer one = batchOf({.records = 10});
+  const Buffer sample = batchOf({.records = 10});
   LogConfig config;
-  config.segmentBytes = static_cast<std::int32_t>(one.size() * 4);
-  config.indexIntervalBytes = static_cast<std::int32_t>(one.size());
+  config.segmentBytes = static_cast<std::int32_t>(sample.size() * 4);
+  config.indexIntervalBytes = static_cast<std::int32_t>(sample.size());
   const LogUnderTest log(disk, config);
   for (int i = 0; i < 20; ++i) ASSERT_FALSE(log.append(batchOf({.records = 10, .timestamp = kNow + 100 * i})).error);
   const auto at = [&](std::int64_t timestamp) {

@@ -18,7 +18,9 @@ class LogTransactions : public testing::Test {
   void SetUp() override { open(); }
 
   std::uint64_t verify(std::int64_t id, std::int16_t epoch, std::int32_t sequence = 0, bool isV2 = false) {
-    return log_->producers().beginVerification(id, {++guards_, epoch, sequence, isV2});
+    ++guards_;
+    return log_->producers().beginVerification(
+        id, {.guard = guards_, .epoch = epoch, .lowestSequence = sequence, .isV2 = isV2});
   }
   ErrorCode append(std::int64_t id, std::int16_t epoch, std::int32_t sequence, std::uint64_t guard) {
     record::BatchBuilder builder;
@@ -44,7 +46,7 @@ class LogTransactions : public testing::Test {
     while (log_->logEndOffset() < offset) ASSERT_FALSE(log_->appendAsLeader(batchOf({}), {.nowMillis = kNow}).error);
   }
   std::vector<AbortedTransaction> abortedAt(std::int64_t offset) {
-    return log_->read(offset, 1, log_->logEndOffset(), true, true)->aborted;
+    return log_->read(offset, 1, log_->logEndOffset(), /*minOneMessage=*/true, /*listsAborted=*/true)->aborted;
   }
 
   klamm::test::MemoryDisk disk_;
@@ -164,9 +166,13 @@ class RandomLogTransactions : public LogTransactions {
     const auto choice = random.below(30);
     if (choice < 24) {
       const auto id = static_cast<std::int64_t>(random.below(3));
-      const Kind kind = choice < 14 ? kData : choice < 18 ? kCommit : kAbort;
+      Kind kind = kData;
+      if (choice >= 14) kind = choice < 18 ? kCommit : kAbort;
       batches_.emplace_back(id, kind);
-      if (kind == kData) return write(id);
+      if (kind == kData) {
+        write(id);
+        return;
+      }
       ASSERT_EQ(mark({id, 0, kind == kCommit}), ErrorCode::None);
     } else if (choice < 26) {
       batches_.resize(batches_.size() - std::min<std::size_t>(batches_.size(), random.below(12)));
@@ -202,7 +208,8 @@ class RandomLogTransactions : public LogTransactions {
       }
       if (outcomes[batch.first] == kData) stable = offset;
       int listed = 0;
-      for (const AbortedTransaction& one : abortedAt(offset)) listed += one.producerId == batch.first ? 1 : 0;
+      for (const AbortedTransaction& transaction : abortedAt(offset))
+        listed += transaction.producerId == batch.first ? 1 : 0;
       ASSERT_EQ(listed, outcomes[batch.first] == kAbort ? 1 : 0) << "offset " << offset;
     }
     log_->setHighWatermark(log_->logEndOffset());
