@@ -133,7 +133,7 @@ TEST_F(AwaitedBatches, AFewThreadsNeverLingerOnASlowLink) {
 
 TEST_F(AwaitedBatches, ThreadsShareTheNextRequestWhileACrowdIsInFlight) {
   sendAndWait("a", /*threads=*/4);
-  Taken first = take();
+  TakenRequest first = take();
   for (const char* value : {"b", "c"}) sendAndWait(value, /*threads=*/2);
   advance(2ms);
   EXPECT_EQ(waiting(), 0U);
@@ -146,7 +146,7 @@ TEST_F(AwaitedBatches, ThreadsShareTheNextRequestWhileACrowdIsInFlight) {
 
 TEST_F(AwaitedBatches, ACrowdStaysTogetherOnASlowBroker) {
   const auto respondSlowly = [&] {
-    Taken taken = take();
+    TakenRequest taken = take();
     advance(20ms);
     succeed(std::move(taken));
   };

@@ -21,9 +21,9 @@ class LingeringBatches : public SenderHarness {
     send(std::string(150, 'y'), partition);
   }
   /// Answers the only request, and returns its partitions.
-  Partitions answer(ErrorCode error = ErrorCode::None) {
+  Partitions respondToNext(ErrorCode error = ErrorCode::None) {
     EXPECT_EQ(waiting(), 1U);
-    Taken request = take();
+    TakenRequest request = take();
     Partitions partitions;
     for (const SentBatch& batch : batchesOf(request)) partitions.push_back(batch.partition);
     refuse(std::move(request), error);
@@ -39,11 +39,11 @@ TEST_F(LingeringBatches, JoinARequestToTheirBroker) {
   advance(10ms);
   send("d", 2);
   advance(10ms);
-  EXPECT_EQ(answer(), (Partitions{0, 1, 2}));
+  EXPECT_EQ(respondToNext(), (Partitions{0, 1, 2}));
   advance(29ms);
   EXPECT_EQ(waiting(), 0U) << "the other broker's batch should linger on";
   advance(1ms);
-  EXPECT_EQ(answer(), Partitions{3});
+  EXPECT_EQ(respondToNext(), Partitions{3});
 }
 
 TEST_F(LingeringBatches, LeaveNoTimerBehind) {
@@ -51,32 +51,32 @@ TEST_F(LingeringBatches, LeaveNoTimerBehind) {
   advance(30ms);
   send("b", 1);
   advance(20ms);
-  EXPECT_EQ(answer(), (Partitions{0, 1}));
+  EXPECT_EQ(respondToNext(), (Partitions{0, 1}));
   EXPECT_GT(wakeAt, clock.now() + 1s);
 }
 
 TEST_F(LingeringBatches, JoinAFullBatchUnlessItIsPartOfABurst) {
   send("a", 1);
   fill(0);
-  EXPECT_EQ(answer(), (Partitions{0, 1}));
+  EXPECT_EQ(respondToNext(), (Partitions{0, 1}));
   send("b", 1);
   send("c", 2);
   for (int millis = 1; millis < 50; ++millis) {
     advance(1ms);
     send(std::string(150, 'z'), 0);
-    EXPECT_EQ(answer(), Partitions{0});
+    EXPECT_EQ(respondToNext(), Partitions{0});
   }
   advance(1ms);
-  EXPECT_EQ(answer().size(), 3U) << "the end of a linger should take the youngest batch along too";
+  EXPECT_EQ(respondToNext().size(), 3U) << "the end of a linger should take the youngest batch along too";
 }
 
 TEST_F(LingeringBatches, DoNotIncludeARetryDuringItsBackoff) {
   send("a", 0);
   advance(50ms);
-  EXPECT_EQ(answer(ErrorCode::NotEnoughReplicas), Partitions{0});
+  EXPECT_EQ(respondToNext(ErrorCode::NotEnoughReplicas), Partitions{0});
   send("b", 1);
   advance(50ms);
-  EXPECT_EQ(answer(), Partitions{1});
+  EXPECT_EQ(respondToNext(), Partitions{1});
 }
 
 TEST_F(LingeringBatches, AreFoundWithTheNextMetadataIfTheirMarkWasMissed) {
@@ -90,14 +90,14 @@ TEST_F(LingeringBatches, AreFoundWithTheNextMetadataIfTheirMarkWasMissed) {
   advance(1s);
   ASSERT_EQ(waiting(), 0U);
   metadata.setTopic("t", {1, 1, 1, 2});
-  EXPECT_EQ(answer(), Partitions{0});
+  EXPECT_EQ(respondToNext(), Partitions{0});
 }
 
 TEST_F(LingeringBatches, LeaveOnTimeBehindAnUnansweredFullBatch) {
   fill(0);
   EXPECT_EQ(next().values.size(), 1U);
   advance(50ms);
-  EXPECT_EQ(answer(), Partitions{0});
+  EXPECT_EQ(respondToNext(), Partitions{0});
 }
 
 using SlowBrokers = SenderHarness;
@@ -110,7 +110,7 @@ TEST_F(SlowBrokers, APartitionIsUsableAgainOnceItsBatchWasTakenAlong) {
   start({1, 1, 1});
   send("a", 0);
   advance(50ms);
-  Taken first = take();
+  TakenRequest first = take();
   send("b", 1);
   advance(20ms);
   send("c", 2);
@@ -122,7 +122,7 @@ TEST_F(SlowBrokers, APartitionIsUsableAgainOnceItsBatchWasTakenAlong) {
   EXPECT_TRUE(hints.slow);
   refuse(std::move(first), ErrorCode::None);
   advance(30ms);
-  Taken second = take();
+  TakenRequest second = take();
   EXPECT_EQ(batchesOf(second).size(), 2U);
   refuse(std::move(second), ErrorCode::None);
   EXPECT_FALSE(hints.slow);

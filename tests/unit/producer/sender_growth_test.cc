@@ -35,7 +35,7 @@ class Growth : public SenderHarness {
       ++sent;
     }
   }
-  Taken sendAll(int records) {
+  TakenRequest sendAll(int records) {
     fill(records);
     sender->drive();
     return take();
@@ -50,7 +50,7 @@ class Growth : public SenderHarness {
   std::vector<int> serve(int limit = 2000) {
     std::vector<int> sizes;
     for (advance(200ms); waiting() > 0; advance(200ms)) {
-      Taken taken = take();
+      TakenRequest taken = take();
       const std::vector<std::string> values = only(taken).values;
       const int count = static_cast<int>(values.size());
       sizes.push_back(count > limit ? -count : count);
@@ -81,7 +81,7 @@ class Growth : public SenderHarness {
   /// Plays a broker that has the whole batch. No part may come back with a new sequence.
   void refuseAllParts() {
     for (advance(200ms); waiting() > 0; advance(200ms)) {
-      Taken part = take();
+      TakenRequest part = take();
       ASSERT_EQ(only(part).epoch, 0);
       refuse(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
     }
@@ -95,27 +95,27 @@ class Growth : public SenderHarness {
   }
 
   /// Sends a batch of 17 records, and one of 40 after `pause`. Both are in flight.
-  std::pair<Taken, Taken> sendTwoApart(Duration pause) {
+  std::pair<TakenRequest, TakenRequest> sendTwoApart(Duration pause) {
     open();
     succeed(sendAll(60));
-    Taken old = sendAll(17);
+    TakenRequest old = sendAll(17);
     advance(pause);
     return {std::move(old), sendAll(40)};
   }
   /// A batch of 40 records times out, and its first part is sent.
-  Taken timeOutAndSplit() {
-    Taken whole = sendAll(40);
+  TakenRequest timeOutAndSplit() {
+    TakenRequest whole = sendAll(40);
     advance(30s);
     whole.fail(ErrorCode::RequestTimedOut);
     advance(200ms);
-    Taken part = take();
+    TakenRequest part = take();
     EXPECT_EQ(only(part).values.size(), 16U);
     return part;
   }
   /// After a timeout and an election, the new leader rejects the first part as out of order. It has the records of
   /// `epoch` up to `end`.
   void splitAndElect(std::int32_t epoch, std::int64_t end) {
-    Taken part = timeOutAndSplit();
+    TakenRequest part = timeOutAndSplit();
     metadata.setTopic("t", {2}, 5);
     part.fail(ErrorCode::NetworkException);
     advance(200ms);
@@ -142,7 +142,7 @@ class Growth : public SenderHarness {
     results.clear();
   }
   /// A batch whose first record is too large may be stored. Returns the part after that record.
-  Taken rejectFirstPart() {
+  TakenRequest rejectFirstPart() {
     open();
     EXPECT_TRUE(append(std::string(31'000, 'x')));
     refuse(sendAll(25), ErrorCode::NotLeaderOrFollower);
@@ -233,11 +233,11 @@ TEST_F(Growth, WithoutIdempotenceOnlyABacklogGrowsAndNothingOvertakesIt) {
   sender->drive();
   advance(5ms);
   for (; stored < 4 * 16; stored += 16) {
-    Taken usual = take();
+    TakenRequest usual = take();
     ASSERT_EQ(only(usual).values.size(), 16U);
     succeed(std::move(usual));
   }
-  Taken grown = take();
+  TakenRequest grown = take();
   send(valueOf(sent));
   ++sent;
   advance(100ms);
@@ -260,7 +260,7 @@ TEST_F(Growth, AfterAnIdleTimeNothingOvertakesAGrownBatch) {
   succeed(sendAll(60));
   for (const Duration idle : {Duration(1s), Duration(60s)}) {
     advance(idle);
-    Taken grown = sendAll(50);
+    TakenRequest grown = sendAll(50);
     send("small");
     advance(100ms);
     EXPECT_EQ(waiting(), idle == 1s ? 1U : 0U);
@@ -324,7 +324,7 @@ TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
 }
 
 TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
-  Taken second = rejectFirstPart();
+  TakenRequest second = rejectFirstPart();
   refuse(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
   answerLookup(-2, 27);
   answerLookup(-1, 27);
@@ -333,7 +333,7 @@ TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
 }
 
 TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
-  Taken second = rejectFirstPart();
+  TakenRequest second = rejectFirstPart();
   EXPECT_EQ(only(second).sequence, 1) << "only this sequence tells whether the whole was stored";
   succeed(std::move(second), 1);
   const SentBatch third = next();
@@ -347,7 +347,7 @@ TEST_F(Growth, APartNeverGetsTheSequencesOfAnotherThatMayBeStored) {
   timeOutAndSplit().fail(ErrorCode::NetworkException);
   advance(200ms);
   refuse(take(), ErrorCode::InvalidTimestamp);
-  Taken second = take();
+  TakenRequest second = take();
   EXPECT_EQ(only(second).sequence, 17);
   refuse(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(results.size(), 40U);
@@ -357,9 +357,9 @@ TEST_F(Growth, APartNeverGetsTheSequencesOfAnotherThatMayBeStored) {
 TEST_F(Growth, PartsAreNotWrittenAgainAfterARejectedRetryThatMayBeStored) {
   open();
   succeed(sendAll(60));
-  Taken small = sendAll(17);
+  TakenRequest small = sendAll(17);
   advance(5ms);
-  Taken grown = sendAll(40);
+  TakenRequest grown = sendAll(40);
   small.fail(ErrorCode::NetworkException);
   grown.fail(ErrorCode::NetworkException);
   advance(200ms);
@@ -372,10 +372,10 @@ TEST_F(Growth, PartsAreNotWrittenAgainAfterARejectedRetryThatMayBeStored) {
 TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
   open();
   succeed(sendAll(60), 1);
-  Taken grown = sendAll(40);
+  TakenRequest grown = sendAll(40);
   send("too large");
   advance(5ms);
-  Taken later = take();
+  TakenRequest later = take();
   refuse(std::move(grown), ErrorCode::RequestTimedOut);
   refuse(std::move(later), ErrorCode::MessageTooLarge);
   advance(200ms);
@@ -438,7 +438,7 @@ TEST_F(Growth, OneDisconnectRetriesABatchUnchangedAndTheSecondSplitsIt) {
     network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
   }
   advance(1s);
-  Taken again = take();
+  TakenRequest again = take();
   EXPECT_EQ(only(again).values.size(), 40U);
   again.fail(ErrorCode::NetworkException);
   advance(1s);
@@ -450,20 +450,20 @@ TEST_F(Growth, OneTimeoutSplitsEveryBatchInFlightAndThePartsFillTheWindow) {
   succeed(sendAll(64));
   succeed(sendAll(200));
   stored = sent;
-  Taken first = sendAll(160);
+  TakenRequest first = sendAll(160);
   advance(5ms);
-  Taken second = sendAll(32);
+  TakenRequest second = sendAll(32);
   first.fail(ErrorCode::RequestTimedOut);
   second.fail(ErrorCode::NetworkException);
   advance(200ms);
   ASSERT_EQ(waiting(), 1U) << "the whole may be stored";
-  Taken part = take();
+  TakenRequest part = take();
   clock.advance(2s);
   succeed(std::move(part));
   stored += 16;
   EXPECT_EQ(waiting(), 5U);
   while (waiting() > 0) {
-    Taken taken = take();
+    TakenRequest taken = take();
     ASSERT_EQ(only(taken).values.size(), 16U);
     EXPECT_EQ(only(taken).sequence, 1 + stored);
     stored += 16;
@@ -475,7 +475,7 @@ TEST_F(Growth, OneTimeoutSplitsEveryBatchInFlightAndThePartsFillTheWindow) {
 
 TEST_F(Growth, ANewLeaderGetsTheWholeBatchAfterATimeout) {
   open();
-  Taken whole = sendAll(40);
+  TakenRequest whole = sendAll(40);
   advance(30s);
   whole.fail(ErrorCode::RequestTimedOut);
   metadata.setTopic("t", {2}, 1);
@@ -507,14 +507,14 @@ TEST_F(Growth, ABatchIsRetriedWholeIfAnEarlierOneExpiredBeforeItsRequestTimedOut
 TEST_F(Growth, AStoredBatchSucceedsOnceAnAcknowledgementHasClosedTheGapBeforeIt) {
   open();
   succeed(sendAll(60), 1);
-  Taken old = sendAll(17);
+  TakenRequest old = sendAll(17);
   advance(100s);
   send("small");
   advance(10ms);
-  Taken small = take();
-  Taken grown = sendAll(40);
+  TakenRequest small = take();
+  TakenRequest grown = sendAll(40);
   advance(21s);
-  for (Taken* lost : {&old, &small, &grown}) lost->fail(ErrorCode::RequestTimedOut);
+  for (TakenRequest* lost : {&old, &small, &grown}) lost->fail(ErrorCode::RequestTimedOut);
   advance(31s);
   take().fail(ErrorCode::RequestTimedOut);
   advance(1s);
@@ -556,7 +556,7 @@ TEST_F(Growth, TenThousandPartitionsFitInTheDefaultMemoryAndTakeTurns) {
   advance(5ms);
   std::set<std::int32_t> served;
   while (served.size() < partitions) {
-    Taken taken = take();
+    TakenRequest taken = take();
     const bool isLast = partitions - served.size() < 1000;
     for (const SentBatch& batch : batchesOf(taken)) {
       ASSERT_TRUE(served.insert(batch.partition).second || isLast) << batch.partition << " had a second turn";

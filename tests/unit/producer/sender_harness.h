@@ -49,7 +49,7 @@ struct MovingCoordinator final : client::CoordinatorFinder {
 /// Threading: the test's thread.
 class SenderHarness : public ::testing::Test {
  protected:
-  using Taken = klamm::test::MockNetworkClient::Taken<ProduceRequest>;
+  using TakenRequest = klamm::test::MockNetworkClient::Taken<ProduceRequest>;
 
   ProducerSettings settings = [] {
     ProducerSettings s;
@@ -85,7 +85,7 @@ class SenderHarness : public ::testing::Test {
     metadata.setTopic("t", leaders);
   }
   void TearDown() override {
-    for (Taken& request : lookedAt_) request.fail(ErrorCode::Closed);
+    for (TakenRequest& request : lookedAt_) request.fail(ErrorCode::Closed);
     while (!network.pending().empty())
       network.disconnect(network.pending().front().node, client::Channel::General, ErrorCode::Closed);
   }
@@ -133,7 +133,7 @@ class SenderHarness : public ::testing::Test {
     response.producerEpoch = epoch;
     pending.respond(response);
   }
-  [[nodiscard]] static std::vector<SentBatch> batchesOf(const Taken& taken) {
+  [[nodiscard]] static std::vector<SentBatch> batchesOf(const TakenRequest& taken) {
     std::vector<SentBatch> batches;
     for (const auto& topic : taken.request.topicData) {
       for (const auto& partition : topic.partitionData) {
@@ -153,7 +153,7 @@ class SenderHarness : public ::testing::Test {
     }
     return batches;
   }
-  [[nodiscard]] static SentBatch only(const Taken& taken) {
+  [[nodiscard]] static SentBatch only(const TakenRequest& taken) {
     auto batches = batchesOf(taken);
     EXPECT_EQ(batches.size(), 1U);
     return batches.empty() ? SentBatch() : batches.front();
@@ -164,7 +164,8 @@ class SenderHarness : public ::testing::Test {
     return only(lookedAt_.back());
   }
   /// Returns a response for every partition in the request.
-  [[nodiscard]] static ProduceResponse responseFor(const Taken& taken, ErrorCode error, std::int64_t baseOffset = 0) {
+  [[nodiscard]] static ProduceResponse responseFor(const TakenRequest& taken, ErrorCode error,
+                                                   std::int64_t baseOffset = 0) {
     ProduceResponse response;
     for (const auto& topic : taken.request.topicData) {
       auto& topicResponse = response.responses.emplace_back();
@@ -179,21 +180,21 @@ class SenderHarness : public ::testing::Test {
     }
     return response;
   }
-  static void succeed(Taken&& taken, std::int64_t baseOffset = 0) {
+  static void succeed(TakenRequest&& taken, std::int64_t baseOffset = 0) {
     auto response = responseFor(taken, ErrorCode::None, baseOffset);
     taken.respond(std::move(response));
   }
-  static void refuse(Taken&& taken, ErrorCode error) {
+  static void refuse(TakenRequest&& taken, ErrorCode error) {
     auto response = responseFor(taken, error);
     taken.respond(std::move(response));
   }
-  [[nodiscard]] Taken take() { return network.take<ProduceRequest>(); }
+  [[nodiscard]] TakenRequest take() { return network.take<ProduceRequest>(); }
   [[nodiscard]] std::size_t waiting() const { return network.pending().size(); }
 
   RecordAccumulator::AppendResult lastAppended;
 
  private:
-  std::vector<Taken> lookedAt_;
+  std::vector<TakenRequest> lookedAt_;
 };
 
 }  // namespace klamm::producer

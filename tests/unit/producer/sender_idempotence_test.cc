@@ -195,7 +195,7 @@ TEST_F(IdempotentSender, KeepsUnacknowledgedBatchWithinBrokerDeduplicationWindow
 class OvertakenBatch : public IdempotentSender {
  protected:
   /// Sends "a" to the old leader and returns that request. The new leader has replicated "a" and acknowledges "b".
-  Taken overtake() {
+  TakenRequest overtake() {
     startIdempotent();
     send("a");
     auto a = take();
@@ -483,7 +483,7 @@ TEST_F(IdempotentSender, ARenumberedBatchCanBumpTheEpochAgain) {
   startIdempotent();
   send("b");
   send("c");
-  Taken b = take(), c = take();
+  TakenRequest b = take(), c = take();
   refuse(std::move(b), ErrorCode::OutOfOrderSequenceNumber);
   refuse(std::move(c), ErrorCode::OutOfOrderSequenceNumber);
   advance(1s);

@@ -472,7 +472,7 @@ TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
     TimePoint deadline = clock.now();
     ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, record, callback, deadline));
   }
-  const auto describe = [](const Taken& taken, Strings& lines) {
+  const auto describe = [](const TakenRequest& taken, Strings& lines) {
     const auto text = [](std::optional<BytesView> bytes) { return std::string(bytes ? asText(*bytes) : "(null)"); };
     const auto batch =
         record::RecordBatchView::parse(taken.request.topicData.at(0).partitionData.at(0).records->buffer());

@@ -81,7 +81,7 @@ class Transactions : public SenderHarness {
   }
   /// Returns "id/epoch/sequence".
   std::string respondToProduce() {
-    Taken taken = take();
+    TakenRequest taken = take();
     const SentBatch batch = only(taken);
     succeed(std::move(taken));
     return fmt::format("{}/{}/{}", batch.producerId, batch.epoch, batch.sequence);
@@ -92,7 +92,7 @@ class Transactions : public SenderHarness {
     return respondToProduce();
   }
   /// A grown batch of 40 records times out. Returns its first part.
-  Taken splitAfterTimeout() {
+  TakenRequest splitAfterTimeout() {
     settings.adaptsBatchSize = true;
     settings.reservesIncrementally = true;
     open(2);
@@ -124,7 +124,7 @@ TEST_F(Transactions, V2CommitsWithTwoRequestsAndDoesNotLinger) {
   send("a");
   EXPECT_EQ(call(Call::Commit), kPending);
   EXPECT_FALSE(append("late"));
-  Taken taken = take();
+  TakenRequest taken = take();
   ASSERT_TRUE(taken);
   EXPECT_EQ(taken.options().minVersion, 12);
   EXPECT_EQ(taken.request.transactionalId, "id");
@@ -236,7 +236,7 @@ TEST_F(Transactions, TheFirstBatchToARecreatedTopicGoesAloneAndKeepsItsSequence)
   open(1);
   EXPECT_EQ(produce(true), "7/5/0");
   send("late");
-  Taken late = take();
+  TakenRequest late = take();
   metadata.setTopic("t", {1, 1}, 0, Uuid{1, 2});
   succeed(std::move(late));
   send("b");
@@ -249,7 +249,7 @@ TEST_F(Transactions, TheFirstBatchToARecreatedTopicGoesAloneAndKeepsItsSequence)
 TEST_F(Transactions, LateRequestsOfAnEarlierEpochDoNotAffectTheNextTransaction) {
   open(2);
   send("a");
-  Taken late = take();
+  TakenRequest late = take();
   advance(settings.deliveryTimeout);
   EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable) << "a timeout would tell the application to retry";
   endAndBegin(Call::Abort);
@@ -373,7 +373,7 @@ TEST_F(Transactions, ASequenceGapIsFatalIfTheCoordinatorCannotBumpTheEpoch) {
 TEST_F(Transactions, AbortDropsQueuedRecordsAndWaitsForThoseInFlight) {
   open(2);
   send("a");
-  Taken inFlight = take();
+  TakenRequest inFlight = take();
   append("b", 1);
   EXPECT_EQ(call(Call::Abort), kPending);
   advance(0ms);
@@ -495,7 +495,7 @@ TEST_F(Transactions, CommitsABatchThatArrivedLateOnceItIsReplicated) {
 }
 
 TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {
-  Taken part = splitAfterTimeout();
+  TakenRequest part = splitAfterTimeout();
   metadata.setTopic("t", {2, 2}, 1);
   refuse(std::move(part), ErrorCode::NotLeaderOrFollower);
   refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
@@ -519,7 +519,7 @@ TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {
 }
 
 TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
-  const auto forget = [this](Taken taken, std::int64_t logStartOffset) {
+  const auto forget = [this](TakenRequest taken, std::int64_t logStartOffset) {
     auto response = responseFor(taken, ErrorCode::UnknownProducerId);
     response.responses[0].partitionResponses[0].logStartOffset = logStartOffset;
     taken.respond(response);
@@ -528,9 +528,9 @@ TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
   open(0, 1);
   EXPECT_EQ(produce(true), "7/5/0");  // at offset 0, like every batch here
   send("b");
-  Taken first = take();
+  TakenRequest first = take();
   send("c");
-  Taken second = take();
+  TakenRequest second = take();
   forget(std::move(first), 1);
   EXPECT_FALSE(network.find<protocol::ProduceRequest>()) << "a batch on the wire must keep its sequence";
   forget(std::move(second), 1);
@@ -559,7 +559,7 @@ TEST_F(Transactions, TheBatchAfterARejectedOneIsAbortable) {
   produce();
   send("b");
   send("c");
-  Taken b = take(), c = take();
+  TakenRequest b = take(), c = take();
   refuse(std::move(b), ErrorCode::InvalidRecord);
   refuse(std::move(c), ErrorCode::OutOfOrderSequenceNumber);
   advance(0ms);
