@@ -87,7 +87,7 @@ class ConsumerRecords {
 
   /// Notes that the application has seen this result, so that asyncPoll() does not return its records again.
   const ConsumerRecords& read() const noexcept {
-    if (data_.receipt) data_.receipt->store(detail::Receipt::Read, std::memory_order_relaxed);
+    if (data_.readState) data_.readState->store(detail::ReadState::Read, std::memory_order_relaxed);
     return *this;
   }
   [[nodiscard]] std::size_t size() const noexcept { return data_.partitions.empty() ? 0 : data_.count; }

@@ -70,7 +70,7 @@ struct LoopMember : ConsumerFixture {
   std::size_t pollAsync(bool reads = true, Millis timeout = Millis::max()) {
     detail::FetchedRecords out;
     EXPECT_FALSE(backend->poll(0ms, out, {.isAsync = true, .readyWithin = timeout}));
-    if (reads && out.receipt) *out.receipt = detail::Receipt::Read;
+    if (reads && out.readState) *out.readState = detail::ReadState::Read;
     return out.count;
   }
   void extendRevocations() {

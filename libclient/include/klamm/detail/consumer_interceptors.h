@@ -102,7 +102,7 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
       grouped.back().source.memory = RecordMemory(&owner);
     }
   }
-  fetched = {.partitions = std::move(partitions), .count = grouped.size(), .receipt = std::move(fetched.receipt)};
+  fetched = {.partitions = std::move(partitions), .count = grouped.size(), .readState = std::move(fetched.readState)};
   records = std::move(grouped);
 }
 

@@ -42,7 +42,7 @@ struct PartitionRun {
 };
 
 /// What has become of the result of an asyncPoll().
-enum class Receipt : std::uint8_t { Unread, Read, Dropped };
+enum class ReadState : std::uint8_t { Unread, Read, Dropped };
 
 /// The untyped result of one poll(). Threading: immutable once poll() has returned it.
 struct FetchedRecords {
@@ -50,7 +50,7 @@ struct FetchedRecords {
   std::vector<RecordRun> runs = {};
   std::vector<std::shared_ptr<const void>> owners = {};  ///< each keeps a run's bytes and its partition's name alive
   std::size_t count = 0;
-  std::shared_ptr<std::atomic<Receipt>> receipt = {};  ///< null unless PollOptions::isAsync
+  std::shared_ptr<std::atomic<ReadState>> readState = {};  ///< null unless PollOptions::isAsync
 };
 
 class Interruptible;

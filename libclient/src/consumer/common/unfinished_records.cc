@@ -6,7 +6,7 @@
 
 namespace klamm::consumer {
 
-using detail::Receipt;
+using detail::ReadState;
 
 bool UnfinishedRecords::empty() const noexcept {
   return std::all_of(runs_.begin(), runs_.end(), [](const detail::PartitionRun& run) { return run.count == 0; });
@@ -16,17 +16,17 @@ void UnfinishedRecords::track(detail::FetchedRecords& records) {
   if (records.count == 0) return;
   auto runs = records.partitions;
   std::erase_if(runs, [](const detail::PartitionRun& run) { return run.count == 0; });
-  auto receipt = std::make_shared<std::atomic<Receipt>>(Receipt::Unread);
-  records.receipt.reset(receipt.get(), [receipt](std::atomic<Receipt>*) {
-    Receipt unread = Receipt::Unread;
-    receipt->compare_exchange_strong(unread, Receipt::Dropped);
+  auto readState = std::make_shared<std::atomic<ReadState>>(ReadState::Unread);
+  records.readState.reset(readState.get(), [readState](std::atomic<ReadState>*) {
+    ReadState unread = ReadState::Unread;
+    readState->compare_exchange_strong(unread, ReadState::Dropped);
   });
   runs_ = std::move(runs);
-  receipt_ = std::move(receipt);
+  readState_ = std::move(readState);
 }
 
 std::vector<detail::PartitionRun> UnfinishedRecords::takeDropped() noexcept {
-  if (runs_.empty() || *receipt_ != Receipt::Dropped) return {};
+  if (runs_.empty() || *readState_ != ReadState::Dropped) return {};
   return std::exchange(runs_, {});
 }
 

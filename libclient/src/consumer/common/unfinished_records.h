@@ -20,7 +20,7 @@ class UnfinishedRecords {
   /// Remembers the result of a poll, and gives it a receipt.
   void track(detail::FetchedRecords& records);
   /// Returns true if the result still exists, but the application has not looked at it.
-  [[nodiscard]] bool isUnread() const noexcept { return !runs_.empty() && *receipt_ == detail::Receipt::Unread; }
+  [[nodiscard]] bool isUnread() const noexcept { return !runs_.empty() && *readState_ == detail::ReadState::Unread; }
   /// Returns the partitions that must be read again, because the result was destroyed unread. Forgets them.
   [[nodiscard]] std::vector<detail::PartitionRun> takeDropped() noexcept;
   /// The application has chosen a position, which takeDropped() must not undo.
@@ -32,8 +32,8 @@ class UnfinishedRecords {
   void forget() noexcept { runs_.clear(); }
 
  private:
-  std::vector<detail::PartitionRun> runs_;                 ///< a finished one has a count of 0
-  std::shared_ptr<std::atomic<detail::Receipt>> receipt_;  ///< of the result that runs_ belongs to
+  std::vector<detail::PartitionRun> runs_;                     ///< a finished one has a count of 0
+  std::shared_ptr<std::atomic<detail::ReadState>> readState_;  ///< of the result that runs_ belongs to
 };
 
 }  // namespace klamm::consumer
