@@ -42,7 +42,7 @@ class FakeMetadata final : public client::Metadata {
     for (int i = 0; i < partitions; ++i)
       topic->partitions.push_back({.partition = i, .leader = 1, .leaderEpoch = epoch});
     next->topics[name] = topic;
-    std::erase_if(next->namesById, [&](const auto& one) { return one.second == name; });
+    std::erase_if(next->namesById, [&](const auto& entry) { return entry.second == name; });
     if (!topicId_.isZero()) next->namesById[topicId_] = name;
     snapshot_ = next;
     for (const auto& listener : listeners_) {
@@ -217,11 +217,11 @@ struct FakeBroker {
       for (const auto& topic : call.request.topics) {
         auto& result = response.topics.emplace_back();
         result.name = topic.name;
-        for (const auto& one : topic.partitions) {
-          offsets[{topic.name, one.partitionIndex}] = {one.committedOffset, one.committedLeaderEpoch,
-                                                       *one.committedMetadata};
+        for (const auto& requested : topic.partitions) {
+          offsets[{topic.name, requested.partitionIndex}] = {requested.committedOffset, requested.committedLeaderEpoch,
+                                                             *requested.committedMetadata};
           auto& entry = result.partitions.emplace_back();
-          entry.partitionIndex = one.partitionIndex;
+          entry.partitionIndex = requested.partitionIndex;
           entry.errorCode = error;
         }
       }
@@ -240,12 +240,12 @@ struct FakeBroker {
         auto& entry = result.topics.emplace_back();
         entry.name = topic.name;
         for (const std::int32_t partition : topic.partitionIndexes) {
-          auto& one = entry.partitions.emplace_back();
-          one.partitionIndex = partition;
+          auto& result = entry.partitions.emplace_back();
+          result.partitionIndex = partition;
           const auto found = committed.find({topic.name, partition});
-          one.committedOffset = found == committed.end() ? -1 : found->second.offset;
-          one.committedLeaderEpoch = found == committed.end() ? -1 : found->second.leaderEpoch.value_or(-1);
-          one.metadata = found == committed.end() ? "" : found->second.metadata;
+          result.committedOffset = found == committed.end() ? -1 : found->second.offset;
+          result.committedLeaderEpoch = found == committed.end() ? -1 : found->second.leaderEpoch.value_or(-1);
+          result.metadata = found == committed.end() ? "" : found->second.metadata;
         }
       }
       call.respond(response);
@@ -256,10 +256,10 @@ struct FakeBroker {
       for (const auto& topic : call.request.topics) {
         auto& result = response.topics.emplace_back();
         result.name = topic.name;
-        for (const auto& one : topic.partitions) {
+        for (const auto& requested : topic.partitions) {
           auto& entry = result.partitions.emplace_back();
-          entry.partitionIndex = one.partitionIndex;
-          entry.offset = one.timestamp == -2 ? 0 : ends[{topic.name, one.partitionIndex}];
+          entry.partitionIndex = requested.partitionIndex;
+          entry.offset = requested.timestamp == -2 ? 0 : ends[{topic.name, requested.partitionIndex}];
           entry.leaderEpoch = 5;
         }
       }
@@ -271,11 +271,11 @@ struct FakeBroker {
       for (const auto& topic : call.request.topics) {
         auto& result = response.topics.emplace_back();
         result.topic = topic.topic;
-        for (const auto& one : topic.partitions) {
+        for (const auto& requested : topic.partitions) {
           auto& entry = result.partitions.emplace_back();
-          entry.partition = one.partition;
-          entry.leaderEpoch = one.leaderEpoch;
-          entry.endOffset = epochEnd.value_or(ends[{topic.topic, one.partition}]);
+          entry.partition = requested.partition;
+          entry.leaderEpoch = requested.leaderEpoch;
+          entry.endOffset = epochEnd.value_or(ends[{topic.topic, requested.partition}]);
         }
       }
       call.respond(response);
@@ -291,15 +291,15 @@ struct FakeBroker {
       for (const auto& topic : at->request.topics) {
         auto& result = response.responses.emplace_back();
         result.topic = topic.topic;
-        for (const auto& one : topic.partitions) {
+        for (const auto& requested : topic.partitions) {
           auto& entry = result.partitions.emplace_back();
-          entry.partitionIndex = one.partition;
-          entry.highWatermark = ends[{topic.topic, one.partition}];
+          entry.partitionIndex = requested.partition;
+          entry.highWatermark = ends[{topic.topic, requested.partition}];
           entry.errorCode = fetchError;
           if (fetchError != ErrorCode::None) continue;
           std::vector<Buffer> found;
-          for (const Buffer& batch : logs[{topic.topic, one.partition}]) {
-            if (record::BatchHeader::parse(batch)->nextOffset() > one.fetchOffset) found.push_back(batch);
+          for (const Buffer& batch : logs[{topic.topic, requested.partition}]) {
+            if (record::BatchHeader::parse(batch)->nextOffset() > requested.fetchOffset) found.push_back(batch);
           }
           any = any || !found.empty();
           entry.records = BufferChain(joined(found));

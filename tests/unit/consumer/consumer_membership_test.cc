@@ -49,9 +49,9 @@ struct ConsumerProtocolMember : ConsumerFixture {
   void join() {
     ASSERT_FALSE(backend->subscribe({"t"}, listener));
     (void)poll();
-    (void)answer(1, ById{{kFirstId, {0, 1}}});
+    (void)respond(1, ById{{kFirstId, {0, 1}}});
     (void)poll();
-    (void)answer(1);
+    (void)respond(1);
     ASSERT_EQ(std::exchange(listener->lines, {}), Lines{"assigned t-0 t-1"});
   }
   test::MockNetworkClient::Taken<Heartbeat> next() {
@@ -62,7 +62,7 @@ struct ConsumerProtocolMember : ConsumerFixture {
     return call;
   }
   /// Answers the oldest heartbeat, and returns it.
-  Heartbeat answer(std::int32_t epoch, const std::optional<ById>& assignment = {}, ErrorCode code = ErrorCode::None) {
+  Heartbeat respond(std::int32_t epoch, const std::optional<ById>& assignment = {}, ErrorCode code = ErrorCode::None) {
     auto call = next();
     const Heartbeat request = call.request;
     protocol::ConsumerGroupHeartbeatResponse response{
@@ -74,10 +74,10 @@ struct ConsumerProtocolMember : ConsumerFixture {
     run();
     return request;
   }
-  Heartbeat answerLater(std::int32_t epoch, const std::optional<ById>& assignment = {},
-                        ErrorCode code = ErrorCode::None) {
+  Heartbeat respondLater(std::int32_t epoch, const std::optional<ById>& assignment = {},
+                         ErrorCode code = ErrorCode::None) {
     advance(500ms);
-    return answer(epoch, assignment, code);
+    return respond(epoch, assignment, code);
   }
   bool isQuiet() {
     run();
@@ -98,10 +98,10 @@ TEST(InheritedAssignment, LacksTheTopicsOutsideThePattern) {
     ASSERT_FALSE(onBroker ? member.backend->subscribeOnBroker({"t.*"}, member.listener)
                           : member.backend->subscribePattern("t.*", member.listener));
     (void)member.poll();
-    (void)member.answer(1, ById{{kFirstId, {0}}, {kSecondId, {0}}});
+    (void)member.respond(1, ById{{kFirstId, {0}}, {kSecondId, {0}}});
     (void)member.poll();
     EXPECT_EQ(member.listener->lines, Lines{"assigned t-0"});
-    EXPECT_EQ(ownedIn(member.answer(1)), (ById{{kFirstId, {0}}}));
+    EXPECT_EQ(ownedIn(member.respond(1)), (ById{{kFirstId, {0}}}));
   }
 }
 
@@ -118,22 +118,22 @@ TEST(ConsumerMembership, JoinsInsidePollAndThenSendsOnlyWhatChanges) {
   ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
   EXPECT_TRUE(member.isQuiet());
   (void)member.poll();
-  const Heartbeat first = member.answer(1, ById{{kFirstId, {0}}});
+  const Heartbeat first = member.respond(1, ById{{kFirstId, {0}}});
   expectAllFields(first);
   EXPECT_EQ(first.memberEpoch, 0);
   EXPECT_EQ(ownedIn(first), ById());
   EXPECT_TRUE(member.isQuiet()) << "only poll() applies an assignment";
   (void)member.poll();
-  const Heartbeat acknowledgement = member.answer(1);
+  const Heartbeat acknowledgement = member.respond(1);
   EXPECT_EQ(ownedIn(acknowledgement), (ById{{kFirstId, {0}}}));
   EXPECT_FALSE(acknowledgement.subscribedTopicNames);
   member.advance(499ms);
   EXPECT_TRUE(member.isQuiet());
-  EXPECT_FALSE(member.answerLater(2).topicPartitions);
+  EXPECT_FALSE(member.respondLater(2).topicPartitions);
   EXPECT_EQ(member.epoch(), 2) << "a transaction needs the current epoch";
   ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
   (void)member.poll();
-  EXPECT_EQ(member.answer(2).subscribedTopicNames, (Lines{"t", "u"}));
+  EXPECT_EQ(member.respond(2).subscribedTopicNames, (Lines{"t", "u"}));
 }
 
 TEST(ConsumerMembership, LostHeartbeatResponse) {
@@ -142,7 +142,7 @@ TEST(ConsumerMembership, LostHeartbeatResponse) {
   member.advance(500ms);
   member.next().fail(ErrorCode::NetworkException);
   member.advance(200ms);
-  const Heartbeat again = member.answer(2);
+  const Heartbeat again = member.respond(2);
   expectAllFields(again);
   EXPECT_EQ(again.memberEpoch, 1);
   EXPECT_EQ(ownedIn(again), (ById{{kFirstId, {0, 1}}}));
@@ -152,25 +152,25 @@ TEST(ConsumerMembership, LostHeartbeatResponse) {
 TEST(ConsumerMembership, SlowRevocation) {
   ConsumerProtocolMember member;
   member.join();
-  (void)member.answerLater(1, ById{{kFirstId, {0}}});
+  (void)member.respondLater(1, ById{{kFirstId, {0}}});
   member.listener->inRevoked = [&] {
-    EXPECT_FALSE(member.answerLater(1).topicPartitions);
-    (void)member.answerLater(1, {}, ErrorCode::CoordinatorLoadInProgress);
-    EXPECT_EQ(ownedIn(member.answerLater(1)), (ById{{kFirstId, {0, 1}}})) << "t-1 is not released yet";
+    EXPECT_FALSE(member.respondLater(1).topicPartitions);
+    (void)member.respondLater(1, {}, ErrorCode::CoordinatorLoadInProgress);
+    EXPECT_EQ(ownedIn(member.respondLater(1)), (ById{{kFirstId, {0, 1}}})) << "t-1 is not released yet";
   };
   (void)member.poll();
   member.listener->inRevoked = nullptr;
   EXPECT_EQ(member.listener->lines, (Lines{"revoked t-1", "assigned"}));
-  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0}}}));
+  EXPECT_EQ(ownedIn(member.respond(2)), (ById{{kFirstId, {0}}}));
 }
 
 TEST(ConsumerMembership, ClaimsAPartitionThatItsListenerIsStillTaking) {
   ConsumerProtocolMember member;
   member.join();
-  (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}});
-  (void)member.answerLater(2, ById{{kFirstId, {0, 1}}});
-  (void)member.answerLater(2, {}, ErrorCode::NotCoordinator);
-  EXPECT_EQ(ownedIn(member.answerLater(2)), (ById{{kFirstId, {0, 1, 2}}})) << "another member must not get t-2 yet";
+  (void)member.respondLater(2, ById{{kFirstId, {0, 1, 2}}});
+  (void)member.respondLater(2, ById{{kFirstId, {0, 1}}});
+  (void)member.respondLater(2, {}, ErrorCode::NotCoordinator);
+  EXPECT_EQ(ownedIn(member.respondLater(2)), (ById{{kFirstId, {0, 1, 2}}})) << "another member must not get t-2 yet";
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, (Lines{"assigned t-2", "revoked t-2", "assigned"}));
 }
@@ -180,7 +180,7 @@ TEST(ConsumerMembership, RejoinAfterFence) {
     ConsumerProtocolMember member;
     member.join();
     member.broker.append(kT0, 1);
-    const std::string id = member.answerLater(0, {}, code).memberId;
+    const std::string id = member.respondLater(0, {}, code).memberId;
     EXPECT_NE(member.warnings.find("group.consumer.session.timeout.ms"), std::string::npos) << member.warnings;
     member.listener->inLost = [&] {
       member.advance(1min);
@@ -188,7 +188,7 @@ TEST(ConsumerMembership, RejoinAfterFence) {
     };
     EXPECT_TRUE(member.poll().empty());
     EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
-    const Heartbeat rejoin = member.answer(7, ById());
+    const Heartbeat rejoin = member.respond(7, ById());
     expectAllFields(rejoin);
     EXPECT_EQ(rejoin.memberId, id);
     EXPECT_EQ(rejoin.memberEpoch, 0);
@@ -205,12 +205,12 @@ TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
   ASSERT_FALSE(member.backend->unsubscribe());
   ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
   (void)member.poll();
-  const Heartbeat join = member.answer(1, ById{{kFirstId, {0}}});
-  const Heartbeat leave = member.answer(-1);
+  const Heartbeat join = member.respond(1, ById{{kFirstId, {0}}});
+  const Heartbeat leave = member.respond(-1);
   EXPECT_FALSE(join.memberId.empty());
   EXPECT_EQ(leave.memberId, join.memberId);
   EXPECT_EQ(leave.memberEpoch, -1);
-  EXPECT_EQ(member.answer(3, ById{{kFirstId, {1}}}).memberEpoch, 0);
+  EXPECT_EQ(member.respond(3, ById{{kFirstId, {1}}}).memberEpoch, 0);
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, Lines{"assigned t-1"});
   member.broker.holdsGroup = false;
@@ -229,11 +229,11 @@ TEST(ConsumerMembership, NamesNoMemberForATransactionAfterItUnsubscribes) {
 TEST(ConsumerMembership, GoesOnAfterItsListenerThrows) {
   ConsumerProtocolMember member;
   member.join();
-  (void)member.answerLater(1, ById{{kFirstId, {0}}});
+  (void)member.respondLater(1, ById{{kFirstId, {0}}});
   member.listener->inRevoked = [] { throw std::runtime_error("listener"); };
   EXPECT_THROW((void)member.pollError(), std::runtime_error);
   member.listener->inRevoked = nullptr;
-  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0}}})) << "should release t-1 without another poll";
+  EXPECT_EQ(ownedIn(member.respond(2)), (ById{{kFirstId, {0}}})) << "should release t-1 without another poll";
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, (Lines{"revoked t-1", "assigned"}));
 }
@@ -251,15 +251,15 @@ TEST(ConsumerMembership, CommitWithOlderEpoch) {
   };
   Error result(ErrorCode::Cancelled);
   commit(result);
-  (void)member.answer(2);  // sent early, because of the refusal
+  (void)member.respond(2);  // sent early, because of the refusal
   member.advance(100ms);
   EXPECT_FALSE(result) << result.message();
   EXPECT_EQ(member.broker.commits.back().size(), 2U);
 
   commit(result);
-  (void)member.answer(2, ById{{kFirstId, {0}}});
+  (void)member.respond(2, ById{{kFirstId, {0}}});
   (void)member.poll();
-  (void)member.answer(4, ById{{kFirstId, {0, 1}}});  // another member has owned t-1 in between
+  (void)member.respond(4, ById{{kFirstId, {0, 1}}});  // another member has owned t-1 in between
   (void)member.poll();
   member.advance(100ms);
   EXPECT_EQ(result.code(), ErrorCode::CommitFailed);
@@ -270,7 +270,7 @@ TEST(ConsumerMembership, CommitWithOlderEpoch) {
 TEST(ConsumerMembership, LooksUpOffsetsWithItsEpoch) {
   ConsumerProtocolMember member;
   member.join();
-  (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}});
+  (void)member.respondLater(2, ById{{kFirstId, {0, 1, 2}}});
   member.broker.silent = true;
   (void)member.poll();
   auto lookup = member.network.find<protocol::OffsetFetchRequest>();
@@ -289,20 +289,20 @@ TEST(ConsumerMembership, UnknownTopicId) {
   member.join();
   ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
   (void)member.poll();
-  (void)member.answer(1);
+  (void)member.respond(1);
   const int updates = member.metadata.updates_;
-  (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}});
+  (void)member.respondLater(2, ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}});
   (void)member.poll();
-  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0, 1, 2}}}));
+  EXPECT_EQ(ownedIn(member.respond(2)), (ById{{kFirstId, {0, 1, 2}}}));
   EXPECT_GT(member.metadata.updates_, updates);
   member.createTopic("u", kSecondId);
   (void)member.poll();
-  EXPECT_EQ(ownedIn(member.answer(2)), (ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}}));
+  EXPECT_EQ(ownedIn(member.respond(2)), (ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}}));
   EXPECT_EQ(std::exchange(member.listener->lines, {}), (Lines{"assigned t-2", "assigned u-3"}));
 
   constexpr Uuid kRecreated{3, 3};
   member.createTopic("u", kRecreated);
-  (void)member.answerLater(3, ById{{kFirstId, {0, 1, 2}}, {kRecreated, {3}}});
+  (void)member.respondLater(3, ById{{kFirstId, {0, 1, 2}}, {kRecreated, {3}}});
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, (Lines{"revoked u-3", "assigned u-3"}));
 }
@@ -310,9 +310,9 @@ TEST(ConsumerMembership, UnknownTopicId) {
 TEST(ConsumerMembership, ReleasesAPartitionThatItNeverResolved) {
   ConsumerProtocolMember member;
   member.join();
-  (void)member.answerLater(2, ById{{kFirstId, {0, 1}}, {kSecondId, {3}}});
-  (void)member.answer(2, ById{{kFirstId, {0, 1}}});
-  EXPECT_EQ(ownedIn(member.answer(3)), (ById{{kFirstId, {0, 1}}}));
+  (void)member.respondLater(2, ById{{kFirstId, {0, 1}}, {kSecondId, {3}}});
+  (void)member.respond(2, ById{{kFirstId, {0, 1}}});
+  EXPECT_EQ(ownedIn(member.respond(3)), (ById{{kFirstId, {0, 1}}}));
   EXPECT_TRUE(member.isQuiet());
 }
 
@@ -320,13 +320,13 @@ TEST(ConsumerMembership, StaticRestart) {
   ConsumerProtocolMember second("instance");
   ASSERT_FALSE(second.backend->subscribe({"t"}, {}));
   (void)second.poll();
-  EXPECT_EQ(second.answer(0, {}, ErrorCode::UnreleasedInstanceId).instanceId, "instance");
+  EXPECT_EQ(second.respond(0, {}, ErrorCode::UnreleasedInstanceId).instanceId, "instance");
   EXPECT_EQ(second.pollError().code(), ErrorCode::UnreleasedInstanceId);
-  EXPECT_EQ(second.answerLater(1, ById()).memberEpoch, 0) << "the first process may have stopped by now";
+  EXPECT_EQ(second.respondLater(1, ById()).memberEpoch, 0) << "the first process may have stopped by now";
 
   ConsumerProtocolMember first("instance");
   first.join();
-  (void)first.answerLater(0, {}, ErrorCode::FencedInstanceId);
+  (void)first.respondLater(0, {}, ErrorCode::FencedInstanceId);
   for (int polls = 0; polls < 3; ++polls) {
     EXPECT_EQ(first.pollError().code(), ErrorCode::FencedInstanceId);
     first.advance(1s);
@@ -343,19 +343,19 @@ TEST(ConsumerMembership, LeavesWhenNoPollComesInTime) {
   EXPECT_TRUE(member.isQuiet());
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
-  EXPECT_EQ(member.answer(3, ById()).memberEpoch, 0);
+  EXPECT_EQ(member.respond(3, ById()).memberEpoch, 0);
 }
 
 TEST(ConsumerMembership, ABrokerPatternUsesIdsSoThatItCreatesNoTopic) {
   ConsumerProtocolMember member;
   ASSERT_FALSE(member.backend->subscribeOnBroker({"t["}, member.listener));
   (void)member.poll();
-  (void)member.answer(0, {}, ErrorCode::InvalidRegularExpression);
+  (void)member.respond(0, {}, ErrorCode::InvalidRegularExpression);
   EXPECT_EQ(member.pollError().code(), ErrorCode::InvalidRegularExpression);
-  (void)member.answerLater(0, {}, ErrorCode::InvalidRegularExpression);
+  (void)member.respondLater(0, {}, ErrorCode::InvalidRegularExpression);
   ASSERT_FALSE(member.backend->subscribeOnBroker({"t.*"}, member.listener));
   EXPECT_FALSE(member.pollError()) << "the error was about the old pattern";
-  EXPECT_EQ(member.answerLater(1, ById{{kFirstId, {0}}}).subscribedTopicRegex, "t.*");
+  EXPECT_EQ(member.respondLater(1, ById{{kFirstId, {0}}}).subscribedTopicRegex, "t.*");
   (void)member.poll();
   EXPECT_EQ(member.listener->lines, Lines{"assigned t-0"});
   EXPECT_EQ(member.metadata.ids_, std::vector{kFirstId});
@@ -367,7 +367,7 @@ TEST(ConsumerMembership, DoesNotRejoinWhenItsPatternMatchesMoreWhileItCloses) {
   ConsumerProtocolMember member;
   ASSERT_FALSE(member.backend->subscribePattern("t.*", {}));
   (void)member.poll();
-  (void)member.answer(1, ById());
+  (void)member.respond(1, ById());
   member.driver().close(GroupMembershipOperation::Default, [] {});
   member.createTopic("t2", kSecondId);
   EXPECT_TRUE(member.isQuiet());
@@ -380,13 +380,14 @@ TEST(CloseOptions, DecideWhetherTheMemberLeavesInBothProtocols) {
     GroupMembershipOperation operation;
     std::vector<std::int32_t> epochs;
   };
-  for (const Case& one : {Case{false, Default, {-1}}, Case{false, LeaveGroup, {-1}}, Case{false, RemainInGroup, {}},
-                          Case{true, Default, {-2}}, Case{true, LeaveGroup, {-1}}, Case{true, RemainInGroup, {-2}}}) {
-    const auto instanceId = one.isStatic ? std::optional<std::string>("instance") : std::nullopt;
+  for (const Case& testCase :
+       {Case{false, Default, {-1}}, Case{false, LeaveGroup, {-1}}, Case{false, RemainInGroup, {}},
+        Case{true, Default, {-2}}, Case{true, LeaveGroup, {-1}}, Case{true, RemainInGroup, {-2}}}) {
+    const auto instanceId = testCase.isStatic ? std::optional<std::string>("instance") : std::nullopt;
     ConsumerProtocolMember member(instanceId);
     member.join();
-    EXPECT_FALSE(member.backend->close(CloseOptions{.groupMembershipOperation = one.operation}));
-    EXPECT_EQ(member.broker.leavingEpochs, one.epochs);
+    EXPECT_FALSE(member.backend->close(CloseOptions{.groupMembershipOperation = testCase.operation}));
+    EXPECT_EQ(member.broker.leavingEpochs, testCase.epochs);
     EXPECT_EQ(member.listener->lines, Lines{"revoked t-0 t-1"});
 
     ConsumerSettings settings;
@@ -394,8 +395,8 @@ TEST(CloseOptions, DecideWhetherTheMemberLeavesInBothProtocols) {
     ConsumerFixture classic(settings);
     ASSERT_FALSE(classic.backend->subscribe({"t"}, {}));
     (void)classic.poll();
-    EXPECT_FALSE(classic.backend->close(CloseOptions{.groupMembershipOperation = one.operation}));
-    EXPECT_EQ(classic.broker.left.has_value(), one.epochs == std::vector{-1});
+    EXPECT_FALSE(classic.backend->close(CloseOptions{.groupMembershipOperation = testCase.operation}));
+    EXPECT_EQ(classic.broker.left.has_value(), testCase.epochs == std::vector{-1});
   }
 }
 

@@ -24,8 +24,8 @@ class ConsumerMetricsTest : public ::testing::Test {
     Metrics metrics;
     std::thread([&] { EXPECT_FALSE(fixture.backend->metrics(metrics)); }).join();
     std::map<std::string, double> values;
-    for (const Metric& one : metrics)
-      values[one.tags.size() == 1 ? one.name : one.name + " " + one.tags.back().second] = one.value;
+    for (const Metric& metric : metrics)
+      values[metric.tags.size() == 1 ? metric.name : metric.name + " " + metric.tags.back().second] = metric.value;
     return values;
   }
   double value(const std::string& name) { return read().at(name); }

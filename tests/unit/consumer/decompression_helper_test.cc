@@ -17,7 +17,7 @@ struct Backlog {
   explicit Backlog(int count, CompressionType codec = CompressionType::Zstd, std::size_t valueSize = 10) {
     const auto random = seededRandom(1);
     std::string noise(20'000, '\0');
-    for (char& one : noise) one = static_cast<char>(random->next());
+    for (char& byte : noise) byte = static_cast<char>(random->next());
     for (int offset = 0; offset < count; ++offset) {
       const Buffer batch = makeBatch({.baseOffset = offset, .codec = codec, .valueSize = valueSize, .header = noise});
       starts.push_back(bytes.size());

@@ -200,10 +200,10 @@ TEST(FetchSession, FullFetchListsStarvedPartitionsFirst) {
     auto& topic = response.responses.emplace_back();
     topic.topicId = kA;
     for (const auto& requested : request.topics[0].partitions) {
-      auto& one = topic.partitions.emplace_back();
-      one.partitionIndex = requested.partition;
+      auto& entry = topic.partitions.emplace_back();
+      entry.partitionIndex = requested.partition;
       if (topic.partitions.size() > 2) continue;  // the first two partitions fill the response
-      one.records = BufferChain(Buffer::copyOf(asBytes("x")));
+      entry.records = BufferChain(Buffer::copyOf(asBytes("x")));
       ++read[static_cast<std::size_t>(requested.partition)];
     }
     ASSERT_TRUE(session.onResponse(response));

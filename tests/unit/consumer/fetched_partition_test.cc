@@ -120,8 +120,8 @@ TEST(FetchedPartition, SkipsCompactionGaps) {
   record::BatchBuilder builder;
   ASSERT_TRUE(builder.append(1, asBytes("a"), asBytes(std::string_view(valueAt(0))), {}));
   record::BatchFields fields;
-  Buffer one = *builder.close(fields);
-  std::vector<std::byte> bytes(one.view().begin(), one.view().end());
+  Buffer intact = *builder.close(fields);
+  std::vector<std::byte> bytes(intact.view().begin(), intact.view().end());
   storeBigEndian<std::int32_t>(bytes.data() + 23, 4);  // lastOffsetDelta
   FetchedSource unchecked = source();
   unchecked.checkCrcs = false;

@@ -85,7 +85,7 @@ class FetcherTest : public ::testing::Test {
   }
   std::vector<std::int64_t> bufferedFrom() const {
     std::vector<std::int64_t> offsets;
-    for (const auto& one : buffer_) offsets.push_back(one->position());
+    for (const auto& fetched : buffer_) offsets.push_back(fetched->position());
     return offsets;
   }
   /// Consumes the oldest part of the buffer, as the application would.

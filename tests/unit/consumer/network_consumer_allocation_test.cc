@@ -50,9 +50,9 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
 
 TEST(ConsumerAllocations, DoNotDependOnRecordCount) {
   for (const auto codec : {compress::CompressionType::None, compress::CompressionType::Lz4}) {
-    const std::size_t one = allocationsOfOnePoll(1, codec);
-    EXPECT_EQ(allocationsOfOnePoll(1000, codec), one);
-    EXPECT_LE(one, 5U) << "should allocate only for the records' partitions, runs and owners";
+    const std::size_t forOneRecord = allocationsOfOnePoll(1, codec);
+    EXPECT_EQ(allocationsOfOnePoll(1000, codec), forOneRecord);
+    EXPECT_LE(forOneRecord, 5U) << "should allocate only for the records' partitions, runs and owners";
   }
 }
 
@@ -91,8 +91,8 @@ TEST(ConsumerAllocations, HeldFetchDoesNotDependOnIdleTopics) {
 }
 
 /// A group's only member, which reads two partitions of eight records each.
-struct Reading {
-  Reading() : fixture(settings()) {
+struct SoleMember {
+  SoleMember() : fixture(settings()) {
     fixture.broker.assignment = partitions;
     for (const TopicPartition& partition : partitions) {
       fixture.broker.append(partition, 4);
@@ -109,7 +109,7 @@ struct Reading {
     return settings;
   }
   /// Checks that each partition's records are consecutive.
-  void look(detail::FetchedRecords out, const std::string& when) {
+  void expectConsecutive(detail::FetchedRecords out, const std::string& when) {
     const ConsumerRecords<BytesView, BytesView> records(std::move(out), {});
     for (const auto& record : records) {
       std::int64_t& wanted = next[{std::string(record.topic), record.partition}];
@@ -129,10 +129,10 @@ struct Reading {
 };
 
 /// Fails one allocation of one poll(). Returns false if that allocation is never reached.
-bool readsEverythingThough(int poll, int allocation) {
+bool readsEverythingDespiteFailure(int poll, int allocation) {
   const std::string when = "allocation " + std::to_string(allocation) + " of poll " + std::to_string(poll);
-  Reading reading;
-  ConsumerFixture& fixture = reading.fixture;
+  SoleMember member;
+  ConsumerFixture& fixture = member.fixture;
   EXPECT_FALSE(fixture.backend->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < poll + 10; ++n) {
@@ -147,16 +147,17 @@ bool readsEverythingThough(int poll, int allocation) {
     failed = stopFailingAllocations() || failed;
     fixture.catchUp();
     fixture.expireFetches();
-    reading.look(std::move(out), when);
+    member.expectConsecutive(std::move(out), when);
   }
-  reading.expectEverythingRead(when);
+  member.expectEverythingRead(when);
   return failed;
 }
 
 TEST(ConsumerAllocations, FailureInPollNeitherSkipsNorRepeatsRecords) {
   for (int poll = 0; poll < 5; ++poll) {
     int allocation = 0;
-    while (readsEverythingThough(poll, allocation) && !::testing::Test::HasFailure()) ASSERT_LT(++allocation, 200);
+    while (readsEverythingDespiteFailure(poll, allocation) && !::testing::Test::HasFailure())
+      ASSERT_LT(++allocation, 200);
   }
 }
 

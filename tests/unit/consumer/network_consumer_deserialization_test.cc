@@ -46,7 +46,7 @@ struct Deserialization : ::testing::Test {
   std::vector<std::string> pollAll() {
     std::vector<std::string> all;
     for (int i = 0; i < 4; ++i) {
-      for (std::string& one : poll()) all.push_back(std::move(one));
+      for (std::string& item : poll()) all.push_back(std::move(item));
     }
     std::sort(all.begin(), all.end());
     return all;

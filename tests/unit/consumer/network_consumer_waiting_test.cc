@@ -106,8 +106,8 @@ TEST(NetworkConsumer, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
   fixture.driver().lookUpCommitted({{kT0}, deadline, note});
   fixture.driver().listOffsets({{kT0, -1}}, deadline, note);
   ASSERT_EQ(fixture.network.pending().size(), 3U);
-  for (const auto& one : fixture.network.pending())
-    EXPECT_EQ(one.call->options().timeout, fixture.settings.group.requestTimeout);
+  for (const auto& pending : fixture.network.pending())
+    EXPECT_EQ(pending.call->options().timeout, fixture.settings.group.requestTimeout);
   fixture.advance(5ms);
   EXPECT_EQ(results, std::vector(3, ErrorCode::RequestTimedOut));
   fixture.broker.silent = false;

@@ -13,19 +13,19 @@ TEST_F(ShareAllocations, PollingAndAcknowledgingAllocateNothingPerRecordOrBatch)
   assign({0});
   std::vector<Buffer> batches;
   for (int offset = 0; offset < 500; ++offset) batches.push_back(makeBatch({.baseOffset = offset}));
-  deliver(joined(batches), {{0, 499, 1}});
+  respondToFetch(joined(batches), {{0, 499, 1}});
   const std::size_t before = test::allocationCount();
   for (const auto& record : consumer->poll(Millis(0))) consumer->acknowledge(record);
   poll();
   EXPECT_LT(test::allocationCount() - before, 100U);
-  EXPECT_EQ(deliver(), "epoch 1, accept 0-499");
+  EXPECT_EQ(respondToFetch(), "epoch 1, accept 0-499");
 }
 
 TEST_F(ShareAllocations, APollThatRunsOutOfMemoryAcknowledgesNoRecordThatItDidNotReturn) {
   start();
   assign({0});
   for (int allowed = 0;; ++allowed) {
-    deliver(joined({makeBatch({.count = 3}), makeBatch({.baseOffset = 3})}), {{0, 3, 1}});
+    respondToFetch(joined({makeBatch({.count = 3}), makeBatch({.baseOffset = 3})}), {{0, 3, 1}});
     detail::FetchedRecords out;
     try {
       test::failAllocations(allowed);
@@ -38,7 +38,7 @@ TEST_F(ShareAllocations, APollThatRunsOutOfMemoryAcknowledgesNoRecordThatItDidNo
     }
     ASSERT_EQ(poll(), "0 1 2 3") << allowed;
     commit();
-    confirm();
+    respondToAcknowledge();
     poll();
   }
 }

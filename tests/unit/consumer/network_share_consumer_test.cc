@@ -51,12 +51,12 @@ class ShareConsumerTest : public ShareFixture {
 
 TEST_F(ShareConsumerTest, FreesSpareBuffersWhenOnlyEmptyResponsesArrive) {
   const klamm::test::ContextProbe probe;
-  hold();
+  startAndPollThreeRecords();
   for (int second = 0; second < 10; ++second) {
     EXPECT_FALSE(probe.isFreed());
     EXPECT_EQ(poll(), "");
     if (second == 5) assign({0});
-    deliver();
+    respondToFetch();
     loop.advance(Millis(1001));
   }
   EXPECT_TRUE(probe.isFreed());
@@ -65,56 +65,56 @@ TEST_F(ShareConsumerTest, FreesSpareBuffersWhenOnlyEmptyResponsesArrive) {
 TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAsGaps) {
   start();
   assign({0});
-  deliver(joined({makeBatch({.count = 5}), makeMarker(5, 7, true), makeBatch({.baseOffset = 8})}),
-          {{1, 1, 1}, {3, 3, 1}, {4, 9, 2}});
+  respondToFetch(joined({makeBatch({.count = 5}), makeMarker(5, 7, true), makeBatch({.baseOffset = 8})}),
+                 {{1, 1, 1}, {3, 3, 1}, {4, 9, 2}});
   EXPECT_EQ(poll(), "1 3 4#2 8#2");
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(deliver(makeMarker(10, 7, true), {{10, 10, 1}}),
+  EXPECT_EQ(respondToFetch(makeMarker(10, 7, true), {{10, 10, 1}}),
             "epoch 1, accept 1-1, accept 3-4, gap 5-7, accept 8-8, gap 9-9");
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(deliver(), "epoch 2, gap 10-10");
+  EXPECT_EQ(respondToFetch(), "epoch 2, gap 10-10");
 }
 
 TEST_F(ShareConsumerTest, AcquiresOnlyForAPollThatFindsNothing) {
   start(Config().set("max.poll.records", 2));
   assign({0});
-  deliver();
+  respondToFetch();
   loop.advance(Millis(2000));
-  EXPECT_TRUE(isQuiet()) << "nobody has polled since the empty response";
+  EXPECT_TRUE(hasNoPendingRequest()) << "nobody has polled since the empty response";
   poll();
-  deliver(joined({makeBatch({.count = 3}), makeBatch({.baseOffset = 3})}), {{0, 3, 1}});
+  respondToFetch(joined({makeBatch({.count = 3}), makeBatch({.baseOffset = 3})}), {{0, 3, 1}});
   EXPECT_EQ(poll(), "0 1 2");
   EXPECT_EQ(poll(), "3");
-  EXPECT_EQ(confirm(), "epoch 2, accept 0-2");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 2, accept 0-2");
   commit();
-  confirm();
+  respondToAcknowledge();
   loop.advance(Millis(2000));
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
 }
 
 TEST_F(ShareConsumerTest, ReleasesARecordThatCannotBeDeserializedAndLosesNoNeighbour) {
   startWithBadRecord({}, [] { throw std::runtime_error("bad"); });
   assign({0, 1});
-  deliver(makeBatch({.baseOffset = 7}), {{7, 7, 1}});
-  deliver(makeBatch({.count = 3}), {{1, 2, 1}});
+  respondToFetch(makeBatch({.baseOffset = 7}), {{7, 7, 1}});
+  respondToFetch(makeBatch({.count = 3}), {{1, 2, 1}});
   EXPECT_EQ(poll(), "7");
   EXPECT_EQ(poll(), "SERIALIZATION_FAILED");
-  EXPECT_EQ(confirm(), "epoch 1, accept 7-7");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 7-7");
   EXPECT_EQ(poll(), "2");
-  EXPECT_EQ(confirm(), "epoch 1, release 1-1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, release 1-1");
 }
 
 TEST_F(ShareConsumerTest, KeepsARecordDuringARegistryOutageAndLetsTheApplicationRejectABadOne) {
   ErrorCode failure = ErrorCode::RegistryUnavailable;
   startWithBadRecord(explicitMode(), [&] { throwError(failure); });
   assign({0});
-  deliver(makeBatch({.count = 3}), {{1, 2, 1}});
+  respondToFetch(makeBatch({.count = 3}), {{1, 2, 1}});
   EXPECT_EQ(poll(), "REGISTRY_UNAVAILABLE");
   failure = ErrorCode::SerializationFailed;
   EXPECT_EQ(poll(), "SERIALIZATION_FAILED");
   acknowledge(1, AcknowledgeType::Reject);
   EXPECT_EQ(poll(), "2");
-  EXPECT_EQ(confirm(), "epoch 1, reject 1-1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, reject 1-1");
 }
 
 TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOne) {
@@ -122,35 +122,36 @@ TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOn
   assign({0});
   const Buffer good = makeBatch({.baseOffset = 1, .count = 2});
   const Buffer bad = joined({good.slice(0, good.size() - 1), Buffer::copyOf(asBytes("?"))});
-  deliver(joined({makeBatch({}), bad, makeBatch({.baseOffset = 3}), makeBatch({.baseOffset = 4}).slice(0, 30)}),
-          {{0, 4, 1}});
+  respondToFetch(joined({makeBatch({}), bad, makeBatch({.baseOffset = 3}), makeBatch({.baseOffset = 4}).slice(0, 30)}),
+                 {{0, 4, 1}});
   for (const char* expected : {"0", "CORRUPT_MESSAGE", "3", "CORRUPT_MESSAGE", ""}) EXPECT_EQ(poll(), expected);
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-0") << "the application had not heard of the damage yet";
-  EXPECT_EQ(confirm(), "epoch 2, reject 1-2, accept 3-3, release 4-4");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-0") << "the application had not heard of the damage yet";
+  EXPECT_EQ(respondToAcknowledge(), "epoch 2, reject 1-2, accept 3-3, release 4-4");
 }
 
 TEST_F(ShareConsumerTest, ABatchThatTheFetchSizeCutOffAfterAGapIsNoDamage) {
   start(Config().set("check.crcs", false));
   assign({0});
   const Buffer cut = makeBatch({.baseOffset = 9}).slice(0, 30);
-  deliver(joined({makeMarker(0, 7, true), cut}), {{0, 0, 1}});
+  respondToFetch(joined({makeMarker(0, 7, true), cut}), {{0, 0, 1}});
   ASSERT_EQ(poll(), "");
-  const Buffer one = makeBatch({.baseOffset = 1});
-  const Buffer compacted = joined({one.slice(0, 23), fromHex("00000007"), one.slice(27)});  // its last offset delta
-  EXPECT_EQ(deliver(joined({compacted, cut}), {{1, 8, 1}}), "epoch 1, gap 0-0");
+  const Buffer original = makeBatch({.baseOffset = 1});
+  const Buffer compacted =
+      joined({original.slice(0, 23), fromHex("00000007"), original.slice(27)});  // its last offset delta
+  EXPECT_EQ(respondToFetch(joined({compacted, cut}), {{1, 8, 1}}), "epoch 1, gap 0-0");
   EXPECT_EQ(poll(), "1");
   ASSERT_EQ(poll(), "");
-  EXPECT_EQ(deliver(), "epoch 2, accept 1-1, gap 2-8");
+  EXPECT_EQ(respondToFetch(), "epoch 2, accept 1-1, gap 2-8");
 }
 
 TEST_F(ShareConsumerTest, ReadsMessagesInTheOldFormats) {
   start();
   assign({0});
   for (const auto hex : {record::golden::kV0None, record::golden::kV1Gzip}) {
-    deliver(fromHex(hex), {{101, 105, 1}});
+    respondToFetch(fromHex(hex), {{101, 105, 1}});
     EXPECT_EQ(consumer->poll(Millis(0)).count(), 2U);
     commit();
-    EXPECT_THAT(confirm(), ::testing::EndsWith(", accept 101-101, gap 102-104, accept 105-105"));
+    EXPECT_THAT(respondToAcknowledge(), ::testing::EndsWith(", accept 101-101, gap 102-104, accept 105-105"));
     poll();
   }
 }
@@ -158,10 +159,10 @@ TEST_F(ShareConsumerTest, ReadsMessagesInTheOldFormats) {
 TEST_F(ShareConsumerTest, SurvivesOverlappingAndEndlessRanges) {
   start();
   assign({0});
-  deliver(makeBatch({.count = 3}), {{1, INT64_MAX, 2}, {INT64_MIN, 1, -1}, {9, 2, 1}});
+  respondToFetch(makeBatch({.count = 3}), {{1, INT64_MAX, 2}, {INT64_MIN, 1, -1}, {9, 2, 1}});
   EXPECT_EQ(poll(), "0 1 2#2");
   poll();
-  deliver();
+  respondToFetch();
   poll();
   EXPECT_EQ(results, Lines{"0,1,2 NONE"});
 }
@@ -169,20 +170,20 @@ TEST_F(ShareConsumerTest, SurvivesOverlappingAndEndlessRanges) {
 TEST_F(ShareConsumerTest, ReturnsTheRecordsOfADroppedAsyncPollAgain) {
   start();
   assign({0});
-  deliver(makeBatch({.count = 2}), {{0, 1, 1}});
+  respondToFetch(makeBatch({.count = 2}), {{0, 1, 1}});
   {
     detail::FetchedRecords dropped;
     EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
     EXPECT_EQ(dropped.count, 2U);
   }
   EXPECT_EQ(poll(), "0 1");
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
 }
 
 TEST_F(ShareConsumerTest, ACommitLeavesTheRecordsThatAsioHasNotHandedOverYet) {
   start();
   assign({0});
-  deliver(makeBatch({.count = 2}), {{0, 1, 1}});
+  respondToFetch(makeBatch({.count = 2}), {{0, 1, 1}});
   {
     detail::FetchedRecords dropped;
     EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
@@ -190,9 +191,9 @@ TEST_F(ShareConsumerTest, ACommitLeavesTheRecordsThatAsioHasNotHandedOverYet) {
     consumer->commitWithRetries({});
   }
   ASSERT_EQ(poll(), "0 1");
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
   commit();
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-1");
 }
 
 TEST_F(ShareConsumerTest, TheDescriptorIsReadableOnlyWhenAPollHasWork) {
@@ -202,13 +203,13 @@ TEST_F(ShareConsumerTest, TheDescriptorIsReadableOnlyWhenAPollHasWork) {
   assign({0});
   EXPECT_EQ(::poll(&watched, 1, 0), 0);
   for (const Ranges& ranges : {Ranges(), Ranges{{0, 0, 1}}}) {  // an empty response needs a poll too, to fetch again
-    deliver(makeBatch({}), ranges);
+    respondToFetch(makeBatch({}), ranges);
     EXPECT_EQ(::poll(&watched, 1, 10'000), 1);
     if (!poll().empty()) acknowledge(0, AcknowledgeType::Renew);
     poll();
     EXPECT_EQ(::poll(&watched, 1, 0), 0);
   }
-  confirm();
+  respondToAcknowledge();
   EXPECT_EQ(::poll(&watched, 1, 10'000), 1);
 }
 
@@ -230,12 +231,12 @@ TEST_F(ShareConsumerTest, AnExplicitBatchOptimizedIsObeyed) {
 TEST_F(ShareConsumerTest, ASurplusWaitsForTheNextPoll) {
   start(Config().set("max.poll.records", 1));
   assign({0, 1});
-  deliver(makeBatch({.count = 3}), {{0, 0, 1}});
-  deliver(makeBatch({.count = 3}), {{2, 2, 1}});
+  respondToFetch(makeBatch({.count = 3}), {{0, 0, 1}});
+  respondToFetch(makeBatch({.count = 3}), {{2, 2, 1}});
   EXPECT_EQ(poll(), "0");
   EXPECT_EQ(poll(), "2") << "releasing it would use up a delivery";
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-0");
-  EXPECT_TRUE(isQuiet());
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-0");
+  EXPECT_TRUE(hasNoPendingRequest());
 }
 
 TEST_F(ShareConsumerTest, TheLastLeaderGetsTheWholeLimitBack) {
@@ -263,58 +264,58 @@ TEST_F(ShareConsumerTest, WithARecordLimitTheBrokersTakeTurns) {
     poll();
     ASSERT_EQ(network.pending().size(), 1U);
     EXPECT_EQ(network.pending().front().node, node);
-    deliver();
+    respondToFetch();
   }
 }
 
 TEST_F(ShareConsumerTest, BacksOffAfterAPartitionErrorAndThrowsOnlyALastingOne) {
   start();
   assign({0});
-  deliver({}, {}, ErrorCode::NotLeaderOrFollower);
+  respondToFetch({}, {}, ErrorCode::NotLeaderOrFollower);
   EXPECT_EQ(poll(), "");
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
   EXPECT_EQ(metadata.updatesRequested, 1);
   loop.advance(Millis(100));
-  deliver({}, {}, ErrorCode::TopicAuthorizationFailed);
+  respondToFetch({}, {}, ErrorCode::TopicAuthorizationFailed);
   EXPECT_EQ(poll(), "TOPIC_AUTHORIZATION_FAILED");
 }
 
 // ---- acknowledgements -----------------------------------------------------------------------------------------------
 
 TEST_F(ShareConsumerTest, ExplicitModeNeedsOneOutcomeForEachRecord) {
-  hold(explicitMode());
+  startAndPollThreeRecords(explicitMode());
   acknowledge(1, AcknowledgeType::Release);
   acknowledge(1, AcknowledgeType::Reject);
   EXPECT_EQ(poll(), "ILLEGAL_STATE");
   commit();
-  EXPECT_EQ(confirm(), "epoch 1, reject 1-1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, reject 1-1");
   for (const std::int64_t offset : {-1, 1, 3}) EXPECT_THROW(acknowledge(offset), IllegalStateException);
   EXPECT_THROW(acknowledge(0, kGap), IllegalArgumentException);
   acknowledge(2);
   acknowledge(0);
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(deliver(), "epoch 2, accept 0-0, accept 2-2");
+  EXPECT_EQ(respondToFetch(), "epoch 2, accept 0-0, accept 2-2");
 }
 
 TEST_F(ShareConsumerTest, ALateRenewalReplacesNoOutcomeAndAFailedOneDropsItsRecord) {
-  hold(explicitMode());
+  startAndPollThreeRecords(explicitMode());
   acknowledge(0);
   for (const std::int64_t offset : {0, 1, 2}) acknowledge(offset, AcknowledgeType::Renew);
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-0, renew 1-2");
-  EXPECT_TRUE(isQuiet()) << "new records would wait while their locks expire";
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-0, renew 1-2");
+  EXPECT_TRUE(hasNoPendingRequest()) << "new records would wait while their locks expire";
   EXPECT_EQ(poll(), "1 2");
   EXPECT_EQ(consumer->acquisitionLockTimeoutMs(), Millis(20'000));
   for (const std::int64_t offset : {1, 2}) acknowledge(offset, AcknowledgeType::Renew);
   poll();
-  confirm(ErrorCode::InvalidRecordState);
+  respondToAcknowledge(ErrorCode::InvalidRecordState);
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(deliver(), "epoch 3");
+  EXPECT_EQ(respondToFetch(), "epoch 3");
   EXPECT_THAT(warnings, ::testing::HasSubstr("share.record.lock.duration.ms"));
 }
 
 TEST_F(ShareConsumerTest, ARenewalThatKafka41CannotTakeLeavesTheSessionOpen) {
-  hold(explicitMode());
+  startAndPollThreeRecords(explicitMode());
   acknowledge(0, AcknowledgeType::Renew);
   commit();
   auto call = network.take<Acknowledge>();
@@ -323,11 +324,11 @@ TEST_F(ShareConsumerTest, ARenewalThatKafka41CannotTakeLeavesTheSessionOpen) {
   EXPECT_EQ(committed, ErrorCode::UnsupportedVersion);
   acknowledge(1);
   commit();
-  EXPECT_EQ(confirm(), "epoch 1, accept 1-1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 1-1");
 }
 
 TEST_F(ShareConsumerTest, ALostSessionFailsEachAcknowledgementOnceAndTheNextSessionGetsNone) {
-  hold(explicitMode());
+  startAndPollThreeRecords(explicitMode());
   for (const std::int64_t offset : {0, 1}) {  // one in flight, and one queued
     acknowledge(offset);
     commit();
@@ -335,78 +336,78 @@ TEST_F(ShareConsumerTest, ALostSessionFailsEachAcknowledgementOnceAndTheNextSess
   network.take<Acknowledge>().fail(ErrorCode::NetworkException);
   acknowledge(2);
   poll();
-  EXPECT_EQ(deliver(makeBatch({.count = 3}), {{0, 2, 2}}), "epoch 0");
+  EXPECT_EQ(respondToFetch(makeBatch({.count = 3}), {{0, 2, 2}}), "epoch 0");
   EXPECT_EQ(poll(), "0#2 1#2 2#2");
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
   EXPECT_EQ(results, (Lines{"0 NETWORK_EXCEPTION", "1 NETWORK_EXCEPTION", "2 NETWORK_EXCEPTION"}));
   EXPECT_THAT(toPrometheus(consumer->metrics()),
               ::testing::ContainsRegex("kafka_consumer_share_fetch_manager_acknowledgements_error_total[^ ]* 3\n"));
 }
 
 TEST_F(ShareConsumerTest, AcknowledgementsGoToTheOldLeaderWhoseSessionThenCloses) {
-  hold();
+  startAndPollThreeRecords();
   metadata.setTopic("t", {2, 2}, 1, kId);
-  EXPECT_TRUE(isQuiet()) << "closing the session would release the records";
+  EXPECT_TRUE(hasNoPendingRequest()) << "closing the session would release the records";
   poll();
-  EXPECT_EQ(confirm(ErrorCode::NotLeaderOrFollower), "epoch 1, accept 0-2");
-  EXPECT_EQ(deliver(), "epoch 0");
-  EXPECT_EQ(confirm(), "epoch -1");
+  EXPECT_EQ(respondToAcknowledge(ErrorCode::NotLeaderOrFollower), "epoch 1, accept 0-2");
+  EXPECT_EQ(respondToFetch(), "epoch 0");
+  EXPECT_EQ(respondToAcknowledge(), "epoch -1");
   poll();
   EXPECT_EQ(results, Lines{"0,1,2 NOT_LEADER_OR_FOLLOWER"});
 }
 
 TEST_F(ShareConsumerTest, AcknowledgesARevokedPartitionWithoutFetchingItAgain) {
-  hold();
+  startAndPollThreeRecords();
   metadata.setTopic("t", {1, 1}, 1, kId);
   loop.advance(Millis(5000));
   assign({1});
   poll();
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-2");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-2");
   const Fetch next = network.take<Fetch>().request;
   EXPECT_EQ(next.forgottenTopicsData.at(0).partitions, std::vector{0});
   EXPECT_EQ(next.topics.at(0).partitions.at(0).partitionIndex, 1);
 }
 
 TEST_F(ShareConsumerTest, ACommitRetriesUntilItsTimeoutAndTheCallbackGetsTheLateResult) {
-  hold();
+  startAndPollThreeRecords();
   commit(Millis(500));
-  confirm(ErrorCode::CoordinatorNotAvailable);
-  EXPECT_TRUE(isQuiet());
+  respondToAcknowledge(ErrorCode::CoordinatorNotAvailable);
+  EXPECT_TRUE(hasNoPendingRequest());
   loop.advance(Millis(500));
   EXPECT_EQ(committed, ErrorCode::RequestTimedOut);
-  EXPECT_EQ(confirm(), "epoch 2, accept 0-2");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 2, accept 0-2");
   poll();
   EXPECT_EQ(results, Lines{"0,1,2 NONE"});
 }
 
 TEST_F(ShareConsumerTest, ARetriedAcknowledgementTravelsAlone) {
-  hold(explicitMode());
+  startAndPollThreeRecords(explicitMode());
   acknowledge(1);
   consumer->commitAsync();
   loop.runPosted();
-  confirm(ErrorCode::CoordinatorNotAvailable);  // but the broker has applied it
+  respondToAcknowledge(ErrorCode::CoordinatorNotAvailable);  // but the broker has applied it
   acknowledge(0);
   acknowledge(2);
   consumer->commitAsync();
   loop.advance(Millis(1000));
-  ASSERT_EQ(confirm(ErrorCode::InvalidRecordState), "epoch 2, accept 1-1");
-  EXPECT_EQ(confirm(), "epoch 3, accept 0-0, accept 2-2");
+  ASSERT_EQ(respondToAcknowledge(ErrorCode::InvalidRecordState), "epoch 2, accept 1-1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 3, accept 0-0, accept 2-2");
   poll();
   EXPECT_EQ(results, (Lines{"1 INVALID_RECORD_STATE", "0,2 NONE"}));
 }
 
 TEST_F(ShareConsumerTest, AResponseThatOmitsThePartitionConfirmsNothing) {
-  hold();
+  startAndPollThreeRecords();
   commit();
   network.take<Acknowledge>().respond({});
   EXPECT_EQ(committed, ErrorCode::InvalidRecordState);
 }
 
 TEST_F(ShareConsumerTest, TheCallbackCannotCallTheConsumerAndItsExceptionIsLogged) {
-  hold();
+  startAndPollThreeRecords();
   consumer->setAcknowledgementCommitCallback([this](const auto&, const auto&) { consumer->commitAsync(); });
   commit();
-  confirm();
+  respondToAcknowledge();
   EXPECT_EQ(poll(), "");
   EXPECT_THAT(warnings, ::testing::HasSubstr("must not call its share consumer"));
 }
@@ -414,10 +415,10 @@ TEST_F(ShareConsumerTest, TheCallbackCannotCallTheConsumerAndItsExceptionIsLogge
 // ---- closing --------------------------------------------------------------------------------------------------------
 
 TEST_F(ShareConsumerTest, ClosingAcceptsNothingByItself) {
-  hold();
+  startAndPollThreeRecords();
   beginClose();
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(confirm(), "epoch -1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch -1");
   EXPECT_EQ(assign({}).memberEpoch, -1);
   EXPECT_EQ(poll(), "");
   EXPECT_EQ(results, Lines{"closed"});
@@ -425,16 +426,16 @@ TEST_F(ShareConsumerTest, ClosingAcceptsNothingByItself) {
 }
 
 TEST_F(ShareConsumerTest, APollThatIsWokenHasAcceptedTheLastRecords) {
-  hold();
+  startAndPollThreeRecords();
   consumer->wakeup();
   EXPECT_EQ(poll(), "WAKEUP");
   beginClose();
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-2");
-  EXPECT_EQ(confirm(), "epoch -1");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-2");
+  EXPECT_EQ(respondToAcknowledge(), "epoch -1");
 }
 
 TEST_F(ShareConsumerTest, ASilentLeaderDelaysNeitherTheLeaveNorTheEndOfAClose) {
-  hold();
+  startAndPollThreeRecords();
   commit();
   beginClose();
   loop.advance(Millis(2000));
@@ -457,7 +458,7 @@ TEST_F(ShareConsumerTest, HeartbeatsComeQuicklyOnlyUntilTheFirstAssignment) {
 }
 
 TEST_F(ShareConsumerTest, AFencedMemberJoinsAgainAndKeepsItsLocks) {
-  hold();
+  startAndPollThreeRecords();
   loop.advance(Millis(5000));
   assign({}, ErrorCode::FencedMemberEpoch);
   loop.advance(Millis(200));
@@ -465,15 +466,15 @@ TEST_F(ShareConsumerTest, AFencedMemberJoinsAgainAndKeepsItsLocks) {
   EXPECT_EQ(join.memberEpoch, 0);
   EXPECT_EQ(join.subscribedTopicNames, Lines{"t"});
   poll();
-  EXPECT_EQ(deliver(), "epoch 1, accept 0-2");
+  EXPECT_EQ(respondToFetch(), "epoch 1, accept 0-2");
 }
 
 TEST_F(ShareConsumerTest, AMemberThatStopsPollingLeavesUntilItsNextPoll) {
-  hold(Config().set("max.poll.interval.ms", 1000));
+  startAndPollThreeRecords(Config().set("max.poll.interval.ms", 1000));
   loop.advance(Millis(1000));
   EXPECT_EQ(assign({}).memberEpoch, -1);
   loop.advance(Millis(60'000));
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
   poll();
   EXPECT_EQ(assign({0}).memberEpoch, 0);
 }
@@ -493,7 +494,7 @@ TEST_F(ShareConsumerTest, APollThrowsAFatalErrorAndTheNextTriesAgain) {
   assign({}, ErrorCode::UnsupportedVersion);
   loop.advance(Millis(60'000));
   EXPECT_EQ(poll(), "UNSUPPORTED_VERSION");
-  EXPECT_TRUE(isQuiet());
+  EXPECT_TRUE(hasNoPendingRequest());
   EXPECT_EQ(poll(), "");
   EXPECT_EQ(assign({0}).memberEpoch, 0);
 }

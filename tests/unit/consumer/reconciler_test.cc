@@ -308,8 +308,8 @@ TEST(AssignorSettings, NamesBuiltInAndOwnAssignors) {
     const auto settings = ConsumerSettings::from(Config(more).set("bootstrap.servers", "a:1"), own);
     if (!settings) return settings.error().context();
     std::string names;
-    for (const auto& one : settings->assignors)
-      names.append(one->name()).append(one->supportsCooperative() ? "* " : " ");
+    for (const auto& assignor : settings->assignors)
+      names.append(assignor->name()).append(assignor->supportsCooperative() ? "* " : " ");
     return names;
   };
   const auto strategy = [](const char* value) { return Config{{"partition.assignment.strategy", value}}; };

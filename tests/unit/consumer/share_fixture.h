@@ -70,14 +70,14 @@ class ShareFixture : public ::testing::Test {
     return call.request;
   }
   /// Starts a consumer whose last poll has returned the offsets 0 to 2 of t-0.
-  void hold(Config config = {}) {
+  void startAndPollThreeRecords(Config config = {}) {
     start(std::move(config));
     assign({0});
-    deliver(makeBatch({.count = 3}), {{0, 2, 1}});
+    respondToFetch(makeBatch({.count = 3}), {{0, 2, 1}});
     EXPECT_EQ(poll(), "0 1 2");
   }
   /// Answers the oldest request, which must be a fetch, and describes it.
-  std::string deliver(Buffer batches = {}, Ranges ranges = {}, ErrorCode error = ErrorCode::None) {
+  std::string respondToFetch(Buffer batches = {}, Ranges ranges = {}, ErrorCode error = ErrorCode::None) {
     auto call = network.take<Fetch>();
     Fetch::Response response{.acquisitionLockTimeoutMs = 30'000, .responses = {{kId, {}}}};
     response.responses[0].partitions.push_back({.partitionIndex = call.node == 2 ? 1 : 0,
@@ -88,7 +88,7 @@ class ShareFixture : public ::testing::Test {
     return describe(call.request);
   }
   /// Answers the oldest request, which must be a ShareAcknowledge, and describes it.
-  std::string confirm(ErrorCode error = ErrorCode::None) {
+  std::string respondToAcknowledge(ErrorCode error = ErrorCode::None) {
     auto call = network.take<Acknowledge>();
     Acknowledge::Response response{.acquisitionLockTimeoutMs = 20'000, .responses = {{kId, {}}}};
     response.responses[0].partitions.push_back({.partitionIndex = call.node == 2 ? 1 : 0, .errorCode = error});
@@ -102,8 +102,8 @@ class ShareFixture : public ::testing::Test {
     std::string line = fmt::format("epoch {}", request.shareSessionEpoch);
     for (const auto& topic : request.topics) {
       for (const auto& partition : topic.partitions) {
-        for (const auto& one : partition.acknowledgementBatches)
-          line += fmt::format(", {} {}-{}", kTypes[one.acknowledgeTypes.at(0)], one.firstOffset, one.lastOffset);
+        for (const auto& batch : partition.acknowledgementBatches)
+          line += fmt::format(", {} {}-{}", kTypes[batch.acknowledgeTypes.at(0)], batch.firstOffset, batch.lastOffset);
       }
     }
     return line;
@@ -135,7 +135,7 @@ class ShareFixture : public ::testing::Test {
     consumer->closeAsync([this](const Error&) { results.emplace_back("closed"); });
     loop.runPosted();
   }
-  [[nodiscard]] bool isQuiet() const { return network.pending().empty(); }
+  [[nodiscard]] bool hasNoPendingRequest() const { return network.pending().empty(); }
 
   test::VirtualLoop loop{test::VirtualLoop::Realistic};
   test::MockNetworkClient network;

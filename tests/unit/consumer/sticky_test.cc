@@ -75,8 +75,8 @@ TEST(StickyAssignor, SpreadsEachTopicOverTheMembers) {
 TEST(CooperativeStickyAssignor, DoubleClaim) {
   const auto assignTo = [](const MemberSubscriptions& members) {
     std::vector<TopicPartitions> lists;
-    for (const auto& [id, one] : CooperativeStickyAssignor().assign(topicsOfSizes({{"t", 3}}), members))
-      lists.push_back(one.partitions);
+    for (const auto& [id, assignment] : CooperativeStickyAssignor().assign(topicsOfSizes({{"t", 3}}), members))
+      lists.push_back(assignment.partitions);
     return lists;
   };
   const MemberSubscription a = ownerOf(ofT({0, 1}), 5);
@@ -151,8 +151,8 @@ TEST(CooperativeStickyAssignor, BalancesAlongAChainOfMembers) {
     for (std::int32_t p = 0; p < sizes[name]; ++p) members[name].ownedPartitions.push_back({name, p});
   }
   std::size_t kept = 0;
-  for (const auto& [id, one] : CooperativeStickyAssignor().assign(topicsOfSizes(sizes), members))
-    kept += one.partitions.size();
+  for (const auto& [id, assignment] : CooperativeStickyAssignor().assign(topicsOfSizes(sizes), members))
+    kept += assignment.partitions.size();
   EXPECT_EQ(kept, std::size_t{kMembers * kEach - (kMembers - 1)});
 }
 

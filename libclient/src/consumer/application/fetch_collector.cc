@@ -70,18 +70,18 @@ bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
   if (!fetched.drained()) return true;
   state->bufferedBytes -= std::min(state->bufferedBytes, fetched.sizeInBytes());
   auto& buffer = shared_.fetched;
-  buffer.erase(std::find_if(buffer.begin(), buffer.end(), [&](const auto& one) { return one.get() == &fetched; }));
+  buffer.erase(std::find_if(buffer.begin(), buffer.end(), [&](const auto& entry) { return entry.get() == &fetched; }));
   freed = true;
   return true;
 }
 
 Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
   isCollecting_ = true;
-  const PollInterruption call(link_, options.stop);
+  const PollInterruption interruption(link_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
   std::optional<detail::CancellationGuard> noCancel;
   if (decoder != nullptr) {
-    decoder->caller = &call;
+    decoder->caller = &interruption;
     noCancel.emplace();
   }
   const ScopeExit collected([this, decoder] {
@@ -94,7 +94,7 @@ Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOpt
     KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
     if (options.isAsync) unfinished_.track(out);
     // The record stays buffered. If it is really bad, the next poll says so.
-    if (error.code() == ErrorCode::SerializationFailed && call.isInterrupted()) error = link_.takeWakeup();
+    if (error.code() == ErrorCode::SerializationFailed && interruption.isInterrupted()) error = link_.takeWakeup();
     return error;
   } catch (...) {
     putBack(out.partitions, fetched);
@@ -113,10 +113,10 @@ void FetchCollector::putBack(const std::vector<detail::PartitionRun>& unseen,
       if (PartitionState* state = subscriptions.partitions().edit(source.partition, source.incarnation))
         subscriptions.startAt(*state, Position(state->position), false);
     }
-    for (const detail::PartitionRun& one : unseen) {
-      PartitionState* state = subscriptions.partitions().edit(*one.partition);
-      if (state != nullptr && state->hasPosition() && one.from < state->position.offset)
-        subscriptions.startAt(*state, {one.from, {}, state->position.leaderEpoch}, false);
+    for (const detail::PartitionRun& run : unseen) {
+      PartitionState* state = subscriptions.partitions().edit(*run.partition);
+      if (state != nullptr && state->hasPosition() && run.from < state->position.offset)
+        subscriptions.startAt(*state, {run.from, {}, state->position.leaderEpoch}, false);
     }
   }
   link_.postRun();
@@ -143,35 +143,35 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
     FetchedPartition& taken = *fetched;
     // Each partition's records must be contiguous. If a partition reappears after another, leave it for the next poll.
     const auto& name = taken.source().partition;
-    const bool again = std::any_of(out.partitions.begin(), out.partitions.end(),
-                                   [&](const auto& one) { return one.partition == name; });
-    if (again && out.partitions.back().partition != name) break;
+    const bool isRepeated = std::any_of(out.partitions.begin(), out.partitions.end(),
+                                        [&](const auto& run) { return run.partition == name; });
+    if (isRepeated && out.partitions.back().partition != name) break;
     const std::size_t runs = out.runs.size();
     const std::size_t partitions = out.partitions.size();
     const std::size_t count = out.count;
     const std::uint64_t bytes = taken.bytesTaken();
     const Status status = taken.take(limit - count, out, options.decoder, maxBytes, &helper_);
-    bool current = false;
+    bool isCurrent = false;
     {
       const MutexLock lock(shared_.mutex);
-      const std::uint64_t more = taken.bytesTaken() - bytes;
+      const std::uint64_t newBytes = taken.bytesTaken() - bytes;
       fetched = nullptr;
       const bool hasMore = !taken.drained();
-      current = advancePosition(taken, freed);
-      isCut = current && hasMore && status;
-      if (current) {
-        shared_.metrics.bytes += more;
+      isCurrent = advancePosition(taken, freed);
+      isCut = isCurrent && hasMore && status;
+      if (isCurrent) {
+        shared_.metrics.bytes += newBytes;
         shared_.metrics.records += out.count - count;
       }
     }
-    if (!current) {  // the position has jumped meanwhile
+    if (!isCurrent) {  // the position has jumped meanwhile
       out.runs.resize(runs);
       out.partitions.resize(partitions);
       out.count = count;
     } else if (!status) {
       if (!out.partitions.empty()) break;
       error = handleError(taken, status.error());
-    } else if (again && out.partitions.size() > partitions) {
+    } else if (isRepeated && out.partitions.size() > partitions) {
       detail::PartitionRun last = std::move(out.partitions.back());
       out.partitions.pop_back();
       detail::PartitionRun& first = out.partitions.back();

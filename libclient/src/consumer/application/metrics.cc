@@ -61,14 +61,14 @@ void addConsumerMetrics(const ConsumerSettings& settings, const ConsumerShared& 
   const client::MetricGroup fetching{out, kFetchMetrics, {{"client-id", id}}};
   addFetchMetrics(fetching, counted, now);
   double maxLag = counted.lag.summary(now).max;
-  for (const PartitionLag& one : lags) {
+  for (const PartitionLag& entry : lags) {
     const client::MetricGroup partition{
         out,
         kFetchMetrics,
-        {{"client-id", id}, {"topic", one.name->topic}, {"partition", std::to_string(one.name->partition)}}};
-    partition.add("records-lag", one.lag);
-    if (one.lead) partition.add("records-lead", *one.lead);
-    maxLag = std::fmax(maxLag, static_cast<double>(one.lag));  // a consumer that is stuck takes no measurements
+        {{"client-id", id}, {"topic", entry.name->topic}, {"partition", std::to_string(entry.name->partition)}}};
+    partition.add("records-lag", entry.lag);
+    if (entry.lead) partition.add("records-lead", *entry.lead);
+    maxLag = std::fmax(maxLag, static_cast<double>(entry.lag));  // a consumer that is stuck takes no measurements
   }
   fetching.add("records-lag-max", maxLag);
 

@@ -57,8 +57,8 @@ class NetworkConsumer::Guard {
     }
     const std::thread::id self = std::this_thread::get_id();
     std::thread::id noOwner{};
-    if (backend.user_.load(std::memory_order_relaxed) != self &&
-        !backend.user_.compare_exchange_strong(noOwner, self, std::memory_order_acquire)) {
+    if (backend.callingThread_.load(std::memory_order_relaxed) != self &&
+        !backend.callingThread_.compare_exchange_strong(noOwner, self, std::memory_order_acquire)) {
       error_ = Error(ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads");
       return;
     }
@@ -73,7 +73,7 @@ class NetworkConsumer::Guard {
     if (!entered_ || --backend_.depth_ != 0) return;
     // Any call may have made work for poll(), or left some.
     if (!std::exchange(backend_.skipsRearm_, false) && backend_.ready_) backend_.rearm();
-    backend_.user_.store({}, std::memory_order_release);
+    backend_.callingThread_.store({}, std::memory_order_release);
   }
   Guard(const Guard&) = delete;
   Guard& operator=(const Guard&) = delete;
@@ -319,12 +319,12 @@ Error NetworkConsumer::checkPollInterval(TimePoint now, Millis& timeout) {
     pollIntervalCheck_ = std::move(check);
   }
   const Millis wait = timeout == Millis(0) ? timeout : std::max(timeout, kResultGracePeriod);
-  const Result<void> judged = link_.await(*pollIntervalCheck_, after(clock_.now(), wait));
+  const Result<void> checked = link_.await(*pollIntervalCheck_, after(clock_.now(), wait));
   timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
-  if (!judged) {
+  if (!checked) {
     const MutexLock lock(shared_->mutex);
     // The membership's timer has usually noticed the gap already.
-    if (judged.error().code() != ErrorCode::RequestTimedOut || !shared_->lossIsUnreported()) return judged.error();
+    if (checked.error().code() != ErrorCode::RequestTimedOut || !shared_->lossIsUnreported()) return checked.error();
   }
   pollIntervalCheck_.reset();
   return {};
@@ -764,7 +764,7 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartit
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = checkTimeout(timeout)) return error;
-  if (query.refusal) return query.refusal;
+  if (query.argumentError) return query.argumentError;
   const TimePoint deadline = deadlineOf(timeout);
   Result<typename Query::Found> found;
   if (!query.targets.empty()) {
@@ -784,7 +784,7 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offse
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = checkTimeout(timeout)) return error;
-  if (query.refusal) return query.refusal;
+  if (query.argumentError) return query.argumentError;
   const auto offsets = std::make_shared<std::map<TopicPartition, Offset>>();
   auto report = [offsets, callback = std::move(to)](const Error& error) {
     if (error) offsets->clear();
@@ -817,22 +817,22 @@ Error NetworkConsumer::committedAsync(const TopicPartitions& partitions, Timeout
 
 Error NetworkConsumer::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,
                                         std::map<TopicPartition, std::int64_t>& out) {
-  return lookUp(edgeQuery(partitions, protocol::kEarliestTimestamp), timeout, out);
+  return lookUp(boundaryQuery(partitions, protocol::kEarliestTimestamp), timeout, out);
 }
 
 Error NetworkConsumer::beginningOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
                                              LookupCallback<std::int64_t> callback) {
-  return lookUp(edgeQuery(partitions, protocol::kEarliestTimestamp), timeout, callback);
+  return lookUp(boundaryQuery(partitions, protocol::kEarliestTimestamp), timeout, callback);
 }
 
 Error NetworkConsumer::endOffsets(const TopicPartitions& partitions, Timeout timeout,
                                   std::map<TopicPartition, std::int64_t>& out) {
-  return lookUp(edgeQuery(partitions, protocol::kLatestTimestamp), timeout, out);
+  return lookUp(boundaryQuery(partitions, protocol::kLatestTimestamp), timeout, out);
 }
 
 Error NetworkConsumer::endOffsetsAsync(const TopicPartitions& partitions, Timeout timeout,
                                        LookupCallback<std::int64_t> callback) {
-  return lookUp(edgeQuery(partitions, protocol::kLatestTimestamp), timeout, callback);
+  return lookUp(boundaryQuery(partitions, protocol::kLatestTimestamp), timeout, callback);
 }
 
 Error NetworkConsumer::offsetsForTimes(const OffsetTargets& times, Timeout timeout,
@@ -936,7 +936,7 @@ void NetworkConsumer::discardFetched(const TopicPartition& partition) {
     PartitionState* state = shared_->subscriptions.partitions().edit(partition);
     if (state == nullptr || !state->hasPosition()) return;
     SubscriptionState::refetch(*state);
-    std::erase_if(shared_->fetched, [&](const auto& one) { return *one->source().partition == partition; });
+    std::erase_if(shared_->fetched, [&](const auto& fetched) { return *fetched->source().partition == partition; });
   }
   link_.postRun();
 }

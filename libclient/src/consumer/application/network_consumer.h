@@ -186,7 +186,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   UnfinishedRecords unfinished_;
   FetchCollector collector_;
 
-  std::atomic<std::thread::id> user_{};
+  std::atomic<std::thread::id> callingThread_{};
   int depth_ = 0;               ///< nesting depth of calls from listeners and callbacks
   bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
   bool skipsRearm_ = false;     ///< for the current call; see PollOptions::onlyTakes

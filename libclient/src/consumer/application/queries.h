@@ -16,7 +16,7 @@ namespace klamm::consumer {
 struct CommittedQuery {
   using Found = OffsetMap;
   TopicPartitions targets = {};
-  Error refusal = {};  ///< set if the call is invalid
+  Error argumentError = {};  ///< set if the call is invalid
 
   void start(ConsumerDriver& driver, TimePoint deadline, std::function<void(Result<Found>)> done) const {
     driver.lookUpCommitted({targets, deadline, std::move(done)});
@@ -27,7 +27,7 @@ struct CommittedQuery {
 struct LogQuery {
   using Found = FoundOffsets;
   OffsetTargets targets = {};
-  Error refusal = {};
+  Error argumentError = {};
 
   void start(ConsumerDriver& driver, TimePoint deadline, OffsetQueries::Done done) const {
     driver.listOffsets(targets, deadline, std::move(done));
@@ -38,14 +38,14 @@ struct LogQuery {
 struct TopicQuery {
   using Found = PartitionsByTopic;
   std::vector<std::string> targets = {};
-  Error refusal = {};
+  Error argumentError = {};
 
   void start(ConsumerDriver& driver, TimePoint deadline, std::function<void(Result<Found>)> done) const {
     driver.describeTopics(targets.front(), deadline, std::move(done));
   }
 };
 
-inline LogQuery edgeQuery(const TopicPartitions& partitions, std::int64_t timestamp) {
+inline LogQuery boundaryQuery(const TopicPartitions& partitions, std::int64_t timestamp) {
   LogQuery query;
   for (const TopicPartition& partition : partitions) query.targets[partition] = timestamp;
   return query;
@@ -54,8 +54,9 @@ inline LogQuery edgeQuery(const TopicPartitions& partitions, std::int64_t timest
 inline LogQuery timeQuery(const OffsetTargets& times) {
   for (const auto& [partition, time] : times) {
     if (time >= 0) continue;
-    return {.refusal = {ErrorCode::IllegalArgument, "the target time for partition " + partition.toString() + " is " +
-                                                        std::to_string(time) + ": the target time cannot be negative"}};
+    return {.argumentError = {ErrorCode::IllegalArgument, "the target time for partition " + partition.toString() +
+                                                              " is " + std::to_string(time) +
+                                                              ": the target time cannot be negative"}};
   }
   return {.targets = times};
 }

@@ -31,7 +31,7 @@ bool Reconciler::advance(TimePoint now) {
   if (isInApplication_) return false;
   takeEvent();
   if (step_ == Step::Lead)
-    lead();
+    runAssignor();
   else if (!isIdle())
     return reconcile(now);
   else if (dueJoin_ != JoinReason::None)
@@ -73,7 +73,7 @@ bool Reconciler::reconcile(TimePoint now) {
     if (waits()) return false;
     releaseRevoked();
   }
-  if (isAt(Step::Assign)) adopt();
+  if (isAt(Step::Assign)) applyAssignment();
   if (!isIdle()) acknowledge();
   return true;
 }
@@ -144,7 +144,7 @@ void Reconciler::releaseRevoked() {
   shared_.fetched.clear();
 }
 
-void Reconciler::adopt() {
+void Reconciler::applyAssignment() {
   const std::optional<GroupAssignment> assignment = current_.event.assignment;
   const TopicPartitions added = current_.event.added;
   {
@@ -153,7 +153,7 @@ void Reconciler::adopt() {
     if (applies) {
       KLAMM_CHECK(shared_.subscriptions.isByGroup());
       membership_.member = assignment->member;
-      shared_.subscriptions.assignByGroup(assignment->share.partitions);
+      shared_.subscriptions.assignByGroup(assignment->assigned.partitions);
     }
     kStates.move(step_, Step::Acknowledge);
     if (!applies) return;
@@ -161,7 +161,7 @@ void Reconciler::adopt() {
   membership_.hasAssignment = true;
   autoCommit_.start(link_.now());
   if (assignment->assignor)
-    callApplication([&] { assignment->assignor->onAssignment(assignment->share, assignment->member); });
+    callApplication([&] { assignment->assignor->onAssignment(assignment->assigned, assignment->member); });
   if (const auto listener = listener_)  // copied, because it may unsubscribe
     callApplication([&] { listener->onPartitionsAssigned(added); });
 }
@@ -179,7 +179,7 @@ void Reconciler::acknowledge() {
   std::rethrow_exception(thrown);
 }
 
-void Reconciler::lead() {
+void Reconciler::runAssignor() {
   const auto task = current_.event.task;
   const std::uint64_t id = current_.event.id;
   std::optional<Result<MemberAssignments>> result;
@@ -203,8 +203,8 @@ void Reconciler::startJoin() {
   {
     const MutexLock lock(shared_.mutex);
     data.topics = shared_.subscriptions.topics();
-    const auto isOldPattern = [](const RaisedError& one) {
-      return one.error.code() == ErrorCode::InvalidRegularExpression;
+    const auto isOldPattern = [](const RaisedError& raised) {
+      return raised.error.code() == ErrorCode::InvalidRegularExpression;
     };
     if (dueJoin_ == JoinReason::NewSubscription) std::erase_if(shared_.errors, isOldPattern);
   }

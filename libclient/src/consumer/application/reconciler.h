@@ -104,9 +104,9 @@ class Reconciler {
   void stopRevoked(TimePoint now);
   void revoke();
   void releaseRevoked();
-  void adopt();
+  void applyAssignment();
   void acknowledge();
-  void lead();
+  void runAssignor();
   void startJoin();
   /// Runs the application's code, and saves its exception. The step is Idle afterwards if it has unsubscribed.
   template <class Call>

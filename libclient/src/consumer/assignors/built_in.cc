@@ -30,15 +30,16 @@ constexpr BuiltInAssignor kBuiltInAssignors[] = {
 std::shared_ptr<PartitionAssignor> makeBuiltInAssignor(std::string_view name) {
   constexpr std::string_view kPackage = "org.apache.kafka.clients.consumer.";
   const std::string_view javaClass = name.starts_with(kPackage) ? name.substr(kPackage.size()) : name;
-  for (const BuiltInAssignor& one : kBuiltInAssignors) {
-    if (name == one.name || javaClass == one.javaClass) return one.make();
+  for (const BuiltInAssignor& assignor : kBuiltInAssignors) {
+    if (name == assignor.name || javaClass == assignor.javaClass) return assignor.make();
   }
   return nullptr;
 }
 
 std::string builtInAssignorNames() {
   std::string names;
-  for (const BuiltInAssignor& one : kBuiltInAssignors) names.append(names.empty() ? "" : ", ").append(one.name);
+  for (const BuiltInAssignor& assignor : kBuiltInAssignors)
+    names.append(names.empty() ? "" : ", ").append(assignor.name);
   return names;
 }
 

@@ -57,11 +57,12 @@ void IndexedGroup::indexRacks() {
 }
 
 std::optional<std::size_t> IndexedGroup::find(std::string_view name, std::int32_t partition) const {
-  const auto topic =
-      std::partition_point(topics_.begin(), topics_.end(), [&](const Topic& one) { return *one.name < name; });
+  const auto topic = std::partition_point(topics_.begin(), topics_.end(),
+                                          [&](const Topic& candidate) { return *candidate.name < name; });
   if (topic == topics_.end() || *topic->name != name) return std::nullopt;
-  const auto found = std::partition_point(topic->partitions.begin(), topic->partitions.end(),
-                                          [&](const PartitionInfo& one) { return one.partition < partition; });
+  const auto found =
+      std::partition_point(topic->partitions.begin(), topic->partitions.end(),
+                           [&](const PartitionInfo& candidate) { return candidate.partition < partition; });
   if (found == topic->partitions.end() || found->partition != partition) return std::nullopt;
   return topic->first + static_cast<std::size_t>(found - topic->partitions.begin());
 }
@@ -79,7 +80,7 @@ bool IndexedGroup::racksMatter(std::size_t first, std::size_t end, std::span<con
     racks.insert(racks_[partition].begin(), racks_[partition].end());
   }
   return differ && std::any_of(members.begin(), members.end(),
-                               [&](std::size_t one) { return racks.contains(members_[one].rack); });
+                               [&](std::size_t member) { return racks.contains(members_[member].rack); });
 }
 
 MemberAssignments IndexedGroup::toAssignments(const Owners& owners) const {

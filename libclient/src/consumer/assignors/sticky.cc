@@ -60,7 +60,7 @@ StickyUserData decodeStickyUserData(BytesView bytes) {
 
 Bytes encodeStickyUserData(const TopicPartitions& partitions, std::int32_t generation) {
   std::map<std::string_view, std::vector<std::int32_t>> byTopic;
-  for (const TopicPartition& one : partitions) byTopic[one.topic].push_back(one.partition);
+  for (const TopicPartition& partition : partitions) byTopic[partition.topic].push_back(partition.partition);
   Bytes bytes;
   ByteWriter writer(bytes);
   writer.write(static_cast<std::int32_t>(byTopic.size()));

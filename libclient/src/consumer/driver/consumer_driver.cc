@@ -33,14 +33,14 @@ Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& respons
     if (!topic.name || topic.errorCode == ErrorCode::UnknownTopicOrPartition) continue;
     if (topic.errorCode != ErrorCode::None) return klamm::fail(client::topicError(topic.errorCode, *topic.name));
     auto& infos = topics[*topic.name];
-    for (const auto& one : topic.partitions) {
+    for (const auto& partition : topic.partitions) {
       PartitionInfo& info = infos.emplace_back();
       info.topic = *topic.name;
-      info.partition = one.partitionIndex;
-      if (const auto leader = nodes.find(one.leaderId); leader != nodes.end()) info.leader = leader->second;
-      info.replicas = nodesOf(one.replicaNodes);
-      info.inSyncReplicas = nodesOf(one.isrNodes);
-      info.offlineReplicas = nodesOf(one.offlineReplicas);
+      info.partition = partition.partitionIndex;
+      if (const auto leader = nodes.find(partition.leaderId); leader != nodes.end()) info.leader = leader->second;
+      info.replicas = nodesOf(partition.replicaNodes);
+      info.inSyncReplicas = nodesOf(partition.isrNodes);
+      info.offlineReplicas = nodesOf(partition.offlineReplicas);
     }
     std::ranges::sort(infos, {}, &PartitionInfo::partition);
   }
@@ -66,24 +66,24 @@ Positions::Settings positionSettings(const ConsumerSettings& settings) {
 }
 
 std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, ConsumerShared& shared,
-                                           DriverContext& parts, GroupCoordinatorLink& coordinator,
+                                           DriverContext& context, GroupCoordinatorLink& coordinator,
                                            Membership* membership, std::function<void()> changed) {
   if (!settings.hasGroup) return nullptr;
   OffsetCommits::Hooks hooks;
   hooks.member = [membership] { return membership->metadata(); };
   hooks.rebalancing = [membership] { return membership->rebalancing(); };
   hooks.failure = [membership] { return membership->failure(); };
-  hooks.refused = [membership, &clock = parts.clock](ErrorCode code, std::int32_t generation) {
+  hooks.refused = [membership, &clock = context.clock](ErrorCode code, std::int32_t generation) {
     membership->commitRefused(code, generation, clock.now());
   };
-  hooks.validity = [&shared, &metadata = parts.metadata](const TopicPartition& partition, std::int64_t offset,
-                                                         Uuid& readFrom) {
+  hooks.validity = [&shared, &metadata = context.metadata](const TopicPartition& partition, std::int64_t offset,
+                                                           Uuid& readFrom) {
     const client::Snapshot cluster = metadata.snapshot();
     const client::TopicMetadata* topic = cluster->topic(partition.topic);
     const MutexLock lock(shared.mutex);
     return shared.subscriptions.validityOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
   };
-  hooks.responded = [&shared, &clock = parts.clock](TimePoint sentAt) {
+  hooks.responded = [&shared, &clock = context.clock](TimePoint sentAt) {
     const TimePoint now = clock.now();
     const MutexLock lock(shared.mutex);
     ++shared.metrics.commits;
@@ -96,7 +96,7 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
                               .requestTimeout = settings.group.requestTimeout,
                               .backoff = {settings.group.retryBackoff, settings.group.retryBackoffMax},
                               .hasEpochs = settings.group.protocol == GroupProtocol::Consumer},
-      parts.network, parts.metadata, coordinator, parts.clock, parts.log, std::move(hooks));
+      context.network, context.metadata, coordinator, context.clock, context.log, std::move(hooks));
 }
 
 std::unique_ptr<Membership> makeMembership(const ConsumerSettings& settings, Random& random) {
@@ -108,7 +108,7 @@ std::unique_ptr<Membership> makeMembership(const ConsumerSettings& settings, Ran
 /// In version 0 of ConsumerGroupHeartbeat, a preview, the broker chooses the member id.
 constexpr std::int16_t kFirstStableHeartbeat = 1;
 
-std::string listed(const TopicPartitions& partitions) {
+std::string listPartitions(const TopicPartitions& partitions) {
   std::string line;
   for (const TopicPartition& partition : partitions) line += " " + partition.toString();
   return partitions.empty() ? " no partitions" : line;
@@ -117,11 +117,12 @@ std::string listed(const TopicPartitions& partitions) {
 /// Formats the event as one log line, or returns nothing if it is not worth one.
 std::string describe(const GroupEvent& event, const SubscriptionState& subscriptions) {
   if (event.kind == GroupEvent::Kind::Lose)
-    return subscriptions.assignedCount() == 0 ? "" : "lost:" + listed(subscriptions.assigned());
-  std::string line = event.revokesAll || !event.revoked.empty() ? "to be revoked:" + listed(event.revoked) : "";
+    return subscriptions.assignedCount() == 0 ? "" : "lost:" + listPartitions(subscriptions.assigned());
+  std::string line = event.revokesAll || !event.revoked.empty() ? "to be revoked:" + listPartitions(event.revoked) : "";
   if (!event.assignment) return line;
   return line + (line.empty() ? "" : "; ") + "assigned in generation " +
-         std::to_string(event.assignment->member.generationId) + ":" + listed(event.assignment->share.partitions);
+         std::to_string(event.assignment->member.generationId) + ":" +
+         listPartitions(event.assignment->assigned.partitions);
 }
 
 template <class Response>
@@ -171,10 +172,10 @@ Error groupError(const Response& response) {
 
 }  // namespace
 
-ConsumerDriver::ConsumerDriver(const ConsumerSettings& settings, ConsumerShared& shared, DriverContext parts)
+ConsumerDriver::ConsumerDriver(const ConsumerSettings& settings, ConsumerShared& shared, DriverContext context)
     : settings_(settings),
       shared_(shared),
-      context_(std::move(parts)),
+      context_(std::move(context)),
       coordinator_(context_.coordinators, settings.group.groupId, settings.group.requestTimeout,
                    [this](const Status& status) { coordinatorChanged(status); }),
       membership_(makeMembership(settings, context_.random)),
@@ -198,23 +199,23 @@ ConsumerDriver::~ConsumerDriver() { context_.metadata.removeListener(metadataLis
 void ConsumerDriver::run() { runRounds(&ConsumerDriver::step); }
 
 void ConsumerDriver::runRounds(void (ConsumerDriver::*first)(TimePoint)) {
-  needsAnotherRound_ = running_;
-  if (std::exchange(running_, true)) return;
+  needsAnotherRound_ = isRunning_;
+  if (std::exchange(isRunning_, true)) return;
   (this->*first)(context_.clock.now());
   for (int round = 1; round < kMaxRounds && std::exchange(needsAnotherRound_, false); ++round)
     step(context_.clock.now());
   if (needsAnotherRound_) wakeAt_ = context_.clock.now();
-  running_ = false;
+  isRunning_ = false;
   if (context_.wakeAt) context_.wakeAt(wakeAt_);
 }
 
 void ConsumerDriver::step(TimePoint now) {
   wakeAt_ = TimePoint::max();
-  if (!closing_) updateTopicsOfInterest();
+  if (!isClosing_) updateTopicsOfInterest();
   if (settings_.hasGroup) runMembership(now);
   if (commits_) runAgainBy(commits_->run(now));
   runAgainBy(queries_.run(now));
-  if (!closing_) runAgainBy(positions_.run(now));
+  if (!isClosing_) runAgainBy(positions_.run(now));
   runFetcher(now);
 }
 
@@ -234,7 +235,7 @@ void ConsumerDriver::takeSubscription(TimePoint now) {
   if (topics) membership_->subscribe(*topics, now);
   if (!brokerPattern.empty()) membership_->subscribeOnBroker(brokerPattern, now);
   patternResolved_ = false;  // a new pattern that matches nothing is a change too
-  if (pattern && allTopics_) matchPattern(*context_.metadata.snapshot(), now);
+  if (pattern && watchesAllTopics_) matchPattern(*context_.metadata.snapshot(), now);
 }
 
 void ConsumerDriver::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now) {
@@ -292,21 +293,21 @@ void ConsumerDriver::updateTopicsOfInterest() {
     // Asking for a topic may create it, so new topics wait until the application needs them.
     const bool isNew = subscriptions.isNew();
     const auto add = [&](const std::string& topic) {
-      if (!byId && (!isNew || interest_.contains(topic))) topics.insert(topic);
+      if (!byId && (!isNew || topicsOfInterest_.contains(topic))) topics.insert(topic);
     };
     for (const std::string& topic : subscriptions.topics()) add(topic);
     for (const std::string& topic : subscriptions.partitions().topics()) add(topic);
-    all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || allTopics_);
+    all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || watchesAllTopics_);
   }
-  if (all != allTopics_) {
+  if (all != watchesAllTopics_) {
     context_.metadata.setAllTopics(all);
     if (all) context_.metadata.requestUpdate("subscribed to a pattern");
-    allTopics_ = all;
+    watchesAllTopics_ = all;
   }
-  if (topics != interest_) {
+  if (topics != topicsOfInterest_) {
     context_.metadata.setTopics({topics.begin(), topics.end()});
     if (!std::exchange(watchesMetadata_, true)) watchMetadata();
-    interest_ = std::move(topics);
+    topicsOfInterest_ = std::move(topics);
   }
   updateTopicIds(byId ? membership_->topicIds() : std::vector<Uuid>());
 }
@@ -338,21 +339,21 @@ void ConsumerDriver::watchMetadata() {
                           }));
 }
 
-void ConsumerDriver::describeTopics(const std::optional<std::string>& only, TimePoint deadline, TopicsDone done) {
+void ConsumerDriver::describeTopics(const std::optional<std::string>& onlyTopic, TimePoint deadline, TopicsDone done) {
   protocol::MetadataRequest request;
   request.topics = std::nullopt;
-  if (only) {
-    auto known = context_.metadata.snapshot()->partitionInfos(*only);
-    const bool isWatched = !allTopics_ || interest_.contains(*only);  // Java keeps no other topic
+  if (onlyTopic) {
+    auto known = context_.metadata.snapshot()->partitionInfos(*onlyTopic);
+    const bool isWatched = !watchesAllTopics_ || topicsOfInterest_.contains(*onlyTopic);  // Java keeps no other topic
     if (!known.empty() && isWatched) {
-      done(PartitionsByTopic{{*only, std::move(known)}});
+      done(PartitionsByTopic{{*onlyTopic, std::move(known)}});
       return;
     }
-    if (client::isTooLong(*only)) {
-      done(klamm::fail(client::withTopic({ErrorCode::InvalidTopicException, "the name is too long"}, *only)));
+    if (client::isTooLong(*onlyTopic)) {
+      done(klamm::fail(client::withTopic({ErrorCode::InvalidTopicException, "the name is too long"}, *onlyTopic)));
       return;
     }
-    request.topics.emplace().emplace_back().name = *only;
+    request.topics.emplace().emplace_back().name = *onlyTopic;
     request.allowAutoTopicCreation = settings_.client.allowAutoTopicCreation;
   }
   client::CallOptions options;
@@ -431,7 +432,7 @@ void ConsumerDriver::lookUpEnd(const std::shared_ptr<const TopicPartition>& part
 }
 
 void ConsumerDriver::runFetcher(TimePoint now) {
-  if (closing_) return;
+  if (isClosing_) return;
   std::vector<Fetcher::Request> requests;
   std::vector<Fetcher::Request> catchUps;
   {
@@ -456,29 +457,30 @@ void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   options.timeout = settings_.group.requestTimeout + settings_.fetch.maxWait;
   options.mayBeHeld = true;  // the timeout of a Fetch that is sent ahead restarts when this response is complete
   if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
-  const bool catchesUp = &fetcher == &catchUpFetcher_;
-  FetchCall::StartCallback started;
-  FetchCall::PreviewCallback seen;
-  if (!catchesUp) {
-    started = lifetime_.guard([this, node = request.node] { fetcher_.firstBytesArrived(node, context_.clock.now()); });
-    seen = lifetime_.guard([this, node = request.node](const FetchPreview& preview) { onFetchPreview(node, preview); });
+  const bool isCatchUp = &fetcher == &catchUpFetcher_;
+  FetchCall::StartCallback onStart;
+  FetchCall::PreviewCallback onPreview;
+  if (!isCatchUp) {
+    onStart = lifetime_.guard([this, node = request.node] { fetcher_.firstBytesArrived(node, context_.clock.now()); });
+    onPreview =
+        lifetime_.guard([this, node = request.node](const FetchPreview& preview) { onFetchPreview(node, preview); });
   }
   auto call =
-      std::make_unique<FetchCall>(std::move(request.body), options, std::move(started), std::move(seen),
+      std::make_unique<FetchCall>(std::move(request.body), options, std::move(onStart), std::move(onPreview),
                                   lifetime_.guard([this, &fetcher, node = request.node, sentAt = context_.clock.now()](
                                                       Result<protocol::FetchResponse> response) {
                                     onFetchResponse(fetcher, node, sentAt, std::move(response));
                                   }));
-  context_.network.submit(request.node, catchesUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
+  context_.network.submit(request.node, isCatchUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
 }
 
 void ConsumerDriver::onFetchPreview(client::NodeId node, const FetchPreview& preview) {
-  if (!closing_ && fetcher_.onPreview(node, preview)) continueFetching();
+  if (!isClosing_ && fetcher_.onPreview(node, preview)) continueFetching();
 }
 
 void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
                                      Result<protocol::FetchResponse> response) {
-  if (closing_) return;  // its session is gone
+  if (isClosing_) return;  // its session is gone
   const TimePoint now = context_.clock.now();
   const bool lost = !response;
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
@@ -488,20 +490,20 @@ void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, Time
     if (&fetcher == &fetcher_) log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
     if (lost && needsReport(error)) shared_.raise(error);
   }
-  Fetcher::ValidatedResponse digest =
+  Fetcher::ValidatedResponse validated =
       fetcher.validateResponse(node, std::move(response), now);  // verifies checksums outside the lock
-  digest.sentAt = sentAt;
-  log_.onFetchResponse(digest, node, now);
-  const std::vector<client::LeaderHint> hints = std::move(digest.hints);
-  const std::vector<Node> nodes = std::move(digest.nodes);
+  validated.sentAt = sentAt;
+  log_.onFetchResponse(validated, node, now);
+  const std::vector<client::LeaderHint> hints = std::move(validated.hints);
+  const std::vector<Node> nodes = std::move(validated.nodes);
   bool refresh = false;
   bool awaited = false;
   bool isActive = false;
   {
     const MutexLock lock(shared_.mutex);
     const std::size_t before = shared_.fetched.size();
-    if (!lost) shared_.metrics.onFetch(digest.bytes, throttleMs, sentAt, now);
-    refresh = fetcher.apply(std::move(digest), shared_.subscriptions, shared_.fetched, now);
+    if (!lost) shared_.metrics.onFetch(validated.bytes, throttleMs, sentAt, now);
+    refresh = fetcher.apply(std::move(validated), shared_.subscriptions, shared_.fetched, now);
     awaited = shared_.fetched.size() != before && shared_.change();
     isActive = shared_.fetched.size() != before || (hadUnread_ && before == 0);
     hadUnread_ = !shared_.fetched.empty();
@@ -523,7 +525,7 @@ void ConsumerDriver::runMembership(TimePoint now) {
   membership_->polled(shared_.polledAt());
   GroupActions actions = membership_->poll(now);
   log_.polled(*membership_, actions);
-  report(std::move(actions.events));
+  publishEvents(std::move(actions.events));
   if (actions.forgetCoordinator && node) {
     coordinator_.markUnknown(*node);
     needsAnotherRound_ = true;
@@ -548,9 +550,9 @@ void ConsumerDriver::runLeave(TimePoint now) {
   if (const auto node = coordinator_.node()) {
     std::visit([&](auto&& request) { sendLeave(std::move(request), *node); }, *std::exchange(leave_, std::nullopt));
     requestFinished();
-  } else if (closing_ && (now >= leaveBy_ || coordinator_.isLookupFailing())) {
+  } else if (isClosing_ && (now >= leaveBy_ || coordinator_.isLookupFailing())) {
     dropLeave();
-  } else if (closing_) {
+  } else if (isClosing_) {
     runAgainBy(now + GroupCoordinatorLink::kWatchInterval);
   }
 }
@@ -562,7 +564,7 @@ void ConsumerDriver::dropLeave() {
 }
 
 /// Hands events to the next poll().
-void ConsumerDriver::report(std::vector<GroupEvent> events) {
+void ConsumerDriver::publishEvents(std::vector<GroupEvent> events) {
   std::vector<std::string> lines;
   {
     const MutexLock lock(shared_.mutex);
@@ -715,13 +717,13 @@ void ConsumerDriver::leave(const std::string& reason, std::uint64_t departures) 
 // ---- closing --------------------------------------------------------------------------------------------------------
 
 void ConsumerDriver::close(GroupMembershipOperation operation, std::function<void()> done) {
-  KLAMM_CHECK(!closed_);
-  closing_ = true;
+  KLAMM_CHECK(!onClosed_);
+  isClosing_ = true;
   abandonRebalance();
   leaveBy_ = context_.clock.now() + kLeaveLookupTimeAtClose;
   membership_->leave("the consumer is being closed", operation);
   ++pendingAtClose_;  // keeps done() from running before everything is sent
-  closed_ = std::move(done);
+  onClosed_ = std::move(done);
   run();
   closeSessions();
   requestFinished();
@@ -744,7 +746,7 @@ void ConsumerDriver::closeSessions() {
 }
 
 void ConsumerDriver::finishClose() {
-  if (pendingAtClose_ == 0 && closed_) std::exchange(closed_, nullptr)();
+  if (pendingAtClose_ == 0 && onClosed_) std::exchange(onClosed_, nullptr)();
 }
 
 }  // namespace klamm::consumer

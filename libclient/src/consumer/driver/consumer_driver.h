@@ -58,7 +58,7 @@ struct DriverContext {
 /// during construction or destruction.
 class ConsumerDriver {
  public:
-  ConsumerDriver(const ConsumerSettings& settings, ConsumerShared& shared, DriverContext parts);
+  ConsumerDriver(const ConsumerSettings& settings, ConsumerShared& shared, DriverContext context);
   ~ConsumerDriver();
   ConsumerDriver(const ConsumerDriver&) = delete;
   ConsumerDriver& operator=(const ConsumerDriver&) = delete;
@@ -97,7 +97,7 @@ class ConsumerDriver {
   /// Asks once for one topic, or for all. An unknown topic is left out. As in Java, a topic that the metadata already
   /// has needs no request, and a request does not change the metadata.
   using TopicsDone = std::function<void(Result<PartitionsByTopic>)>;
-  void describeTopics(const std::optional<std::string>& only, TimePoint deadline, TopicsDone done);
+  void describeTopics(const std::optional<std::string>& onlyTopic, TimePoint deadline, TopicsDone done);
   /// Ends the membership and closes fetch sessions. Calls `done` once the brokers respond. The caller enforces the
   /// timeout.
   void close(GroupMembershipOperation operation, std::function<void()> done);
@@ -111,7 +111,7 @@ class ConsumerDriver {
   void watchMetadata();
   /// A fenced member must not join again just because its topics change.
   [[nodiscard]] bool followsPattern() const noexcept {
-    return allTopics_ && !closing_ && membership_->failure().code() != ErrorCode::FencedInstanceId;
+    return watchesAllTopics_ && !isClosing_ && membership_->failure().code() != ErrorCode::FencedInstanceId;
   }
   void takeSubscription(TimePoint now);
   /// Runs `first`, and then full rounds for as long as a part asks for another.
@@ -122,7 +122,7 @@ class ConsumerDriver {
   void runLeave(TimePoint now);
   void dropLeave();
   void abandonRebalance();
-  void report(std::vector<GroupEvent> events);
+  void publishEvents(std::vector<GroupEvent> events);
   void send(GroupRequest request, client::NodeId node);
   void sendLeave(protocol::LeaveGroupRequest request, client::NodeId node);
   void sendLeave(protocol::ConsumerGroupHeartbeatRequest request, client::NodeId node);
@@ -167,9 +167,9 @@ class ConsumerDriver {
 
   std::uint64_t metadataListener_ = 0;
   bool watchesMetadata_ = false;
-  std::set<std::string> interest_;
+  std::set<std::string> topicsOfInterest_;
   std::vector<Uuid> topicIds_;
-  bool allTopics_ = false;
+  bool watchesAllTopics_ = false;
   bool patternResolved_ = false;
   std::uint64_t departures_ = 0;
   bool coordinatorWasKnown_ = false;
@@ -179,11 +179,11 @@ class ConsumerDriver {
   std::size_t pendingJoinsAndSyncs_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
 
   TimePoint wakeAt_ = TimePoint::max();
-  bool running_ = false;
+  bool isRunning_ = false;
   bool needsAnotherRound_ = false;
-  bool closing_ = false;
+  bool isClosing_ = false;
   std::size_t pendingAtClose_ = 0;
-  std::function<void()> closed_;
+  std::function<void()> onClosed_;
 };
 
 }  // namespace klamm::consumer

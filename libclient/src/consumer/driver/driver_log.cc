@@ -31,12 +31,12 @@ void DriverLog::fetchFailed(const AssignedPartitions& partitions, client::NodeId
   }
 }
 
-void DriverLog::onFetchResponse(const Fetcher::ValidatedResponse& digest, client::NodeId node, TimePoint now) {
-  for (const Fetcher::PartitionResult& one : digest.partitions) {
-    if (one.error == ErrorCode::None)
-      fetches_.succeed(*one.name, now);
-    else if (one.error != ErrorCode::OffsetOutOfRange)
-      fetches_.fail(*one.name, one.error, now, {.node = node});
+void DriverLog::onFetchResponse(const Fetcher::ValidatedResponse& response, client::NodeId node, TimePoint now) {
+  for (const Fetcher::PartitionResult& partition : response.partitions) {
+    if (partition.error == ErrorCode::None)
+      fetches_.succeed(*partition.name, now);
+    else if (partition.error != ErrorCode::OffsetOutOfRange)
+      fetches_.fail(*partition.name, partition.error, now, {.node = node});
   }
 }
 

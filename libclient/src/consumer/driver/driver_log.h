@@ -22,7 +22,7 @@ class DriverLog {
 
   /// Reports a Fetch that has failed as a whole.
   void fetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error, TimePoint now);
-  void onFetchResponse(const Fetcher::ValidatedResponse& digest, client::NodeId node, TimePoint now);
+  void onFetchResponse(const Fetcher::ValidatedResponse& response, client::NodeId node, TimePoint now);
   /// Reports the partitions that have no leader, or do not exist in their topic.
   void checkLeaders(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster, TimePoint now);
   /// Reports the partitions in which an open transaction holds back a read_committed consumer. Cheap to call often.

@@ -12,19 +12,19 @@
 namespace klamm::consumer {
 
 /// Reports when a large response starts to arrive. Then reports the offsets at which it will end as soon as they are
-/// known, often well before it is complete. Set both `started` and `seen`, or neither.
+/// known, often well before it is complete. Set both `onStart` and `onPreview`, or neither.
 /// Threading: see Call. All callbacks run on the I/O thread.
 class FetchCall final : public client::TypedCall<protocol::FetchRequest> {
  public:
   using StartCallback = std::function<void()>;
   using PreviewCallback = std::function<void(const FetchPreview&)>;
 
-  FetchCall(protocol::FetchRequest request, const client::CallOptions& options, StartCallback started,
-            PreviewCallback seen, client::ResponseCallback<protocol::FetchRequest> callback)
+  FetchCall(protocol::FetchRequest request, const client::CallOptions& options, StartCallback onStart,
+            PreviewCallback onPreview, client::ResponseCallback<protocol::FetchRequest> callback)
       : TypedCall(options, std::move(callback)),
         request_(std::move(request)),
-        onStart_(std::move(started)),
-        onPreview_(std::move(seen)) {}
+        onStart_(std::move(onStart)),
+        onPreview_(std::move(onPreview)) {}
 
   [[nodiscard]] Result<const protocol::FetchRequest*> request(std::int16_t) override { return &request_; }
   void begun(BytesView front, std::int16_t version) override {
@@ -35,8 +35,8 @@ class FetchCall final : public client::TypedCall<protocol::FetchRequest> {
     }
     const FetchPreview::Progress progress = preview_->scan(front);
     if (progress == FetchPreview::Progress::NotYet) return;
-    const PreviewCallback seen = std::exchange(onPreview_, nullptr);
-    if (progress == FetchPreview::Progress::Known) seen(*preview_);
+    const PreviewCallback onPreview = std::exchange(onPreview_, nullptr);
+    if (progress == FetchPreview::Progress::Known) onPreview(*preview_);
   }
 
  private:

@@ -48,7 +48,7 @@ bool FetchPreview::read(ByteReader& reader) {
   return false;
 }
 
-bool FetchPreview::nothing() noexcept {
+bool FetchPreview::giveUp() noexcept {
   progress_ = Progress::Nothing;
   return false;
 }
@@ -63,7 +63,7 @@ bool FetchPreview::readStart(ByteReader& reader) {
   const auto session = reader.read<std::int32_t>();
   const auto topics = reader.readVarint32();
   if (!topics) return false;
-  if (*tags != 0 || *throttle > 0 || *error != 0 || *topics < 2) return nothing();
+  if (*tags != 0 || *throttle > 0 || *error != 0 || *topics < 2) return giveUp();
   sessionId_ = *session;
   topicsLeft_ = *topics - 1;
   step_ = Step::Topic;
@@ -72,24 +72,24 @@ bool FetchPreview::readStart(ByteReader& reader) {
 
 /// Reads the topic's name or id, and its partition count.
 bool FetchPreview::readTopic(ByteReader& reader) {
-  Partition of;
+  Partition topic;
   if (protocol::versions::fetch_response::responses::kTopic.contains(version_)) {
     const auto length = reader.readVarint32();
     if (!length) return false;
-    if (*length == 0) return nothing();
+    if (*length == 0) return giveUp();
     const auto name = reader.readBytes(*length - 1);
     if (!name) return false;
-    of.topic.assign(reinterpret_cast<const char*>(name->data()), name->size());
+    topic.topic.assign(reinterpret_cast<const char*>(name->data()), name->size());
   } else {
     if (reader.remaining() < 2 * sizeof(std::uint64_t)) return false;
-    of.topicId.high = *reader.read<std::uint64_t>();
-    of.topicId.low = *reader.read<std::uint64_t>();
+    topic.topicId.high = *reader.read<std::uint64_t>();
+    topic.topicId.low = *reader.read<std::uint64_t>();
   }
   const auto partitions = reader.readVarint32();
   if (!partitions) return false;
-  if (*partitions < 2) return nothing();
+  if (*partitions < 2) return giveUp();
   partitionsLeft_ = *partitions - 1;
-  topic_ = std::move(of);
+  topic_ = std::move(topic);
   step_ = Step::Partition;
   return true;
 }
@@ -102,11 +102,11 @@ bool FetchPreview::readPartition(ByteReader& reader) {
   const auto error = reader.read<std::int16_t>();
   (void)reader.readBytes(3 * sizeof(std::int64_t));
   const auto aborted = reader.read<std::uint8_t>();
-  if (*error != 0 || *aborted > 1) return nothing();  // null is 0, an empty list 1
+  if (*error != 0 || *aborted > 1) return giveUp();  // null is 0, an empty list 1
   const auto preferred = reader.read<std::int32_t>();
   const auto records = reader.readVarint32();
   if (!records) return false;
-  if (*preferred >= 0) return nothing();
+  if (*preferred >= 0) return giveUp();
   topic_.index = *index;
   partitions_.push_back(topic_);
   recordsLeft_ = *records == 0 ? 0 : *records - 1;
@@ -117,7 +117,7 @@ bool FetchPreview::readPartition(ByteReader& reader) {
 
 /// Skips the remaining record bytes, which hold no complete batch.
 bool FetchPreview::endRecords() noexcept {
-  if (lastBatch_ == 0) return nothing();  // the first batch is truncated
+  if (lastBatch_ == 0) return giveUp();  // the first batch is truncated
   at_ += std::exchange(recordsLeft_, 0);
   step_ = Step::PartitionEnd;
   if (partitionsLeft_ == 1 && topicsLeft_ == 1) progress_ = Progress::Known;  // only tags follow
@@ -132,14 +132,14 @@ bool FetchPreview::readBatch(ByteReader& reader) {
   const auto magic = loadBigEndian<std::int8_t>(header->data() + 16);
   const auto lastDelta = loadBigEndian<std::int32_t>(header->data() + 23);
   if (length < kMinBatchSize || magic != BatchHeader::kMagic || base < 0 || base > kHighestOffset || lastDelta < 0)
-    return nothing();
+    return giveUp();
   const std::size_t size = BatchHeader::kLogOverhead + static_cast<std::size_t>(length);
   if (size > recordsLeft_) {
     at_ -= kOffsetsEnd;
     return endRecords();
   }
   Partition& partition = partitions_.back();
-  if (base < partition.next) return nothing();
+  if (base < partition.next) return giveUp();
   partition.next = base + lastDelta + 1;
   lastBatch_ = size;
   recordsLeft_ -= size;
@@ -152,7 +152,7 @@ bool FetchPreview::readBatch(ByteReader& reader) {
 bool FetchPreview::readPartitionEnd(ByteReader& reader) {
   const auto tags = reader.readVarint32();
   if (!tags) return false;
-  if (*tags != 0) return nothing();
+  if (*tags != 0) return giveUp();
   if (partitionsLeft_ > 1) {
     --partitionsLeft_;
     step_ = Step::Partition;
@@ -160,7 +160,7 @@ bool FetchPreview::readPartitionEnd(ByteReader& reader) {
   }
   const auto topicTags = reader.readVarint32();
   if (!topicTags) return false;
-  if (*topicTags != 0) return nothing();
+  if (*topicTags != 0) return giveUp();
   --topicsLeft_;
   if (topicsLeft_ == 0) {
     progress_ = Progress::Known;

@@ -63,7 +63,7 @@ class FetchPreview {
   bool readPartition(ByteReader& reader);
   bool readBatch(ByteReader& reader);
   bool readPartitionEnd(ByteReader& reader);
-  bool nothing() noexcept;
+  bool giveUp() noexcept;
   bool endRecords() noexcept;
 
   std::int16_t version_;

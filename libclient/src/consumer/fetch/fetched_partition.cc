@@ -34,12 +34,12 @@ std::unique_ptr<FetchedPartition> FetchedPartition::fromError(FetchedSource sour
 
 void FetchedPartition::inspect(const Buffer& records) {
   record::BatchReader reader(records);
-  std::size_t sound = 0;
+  std::size_t intactBytes = 0;
   for (;;) {
     if (record::startsWithMessage(reader.rest())) [[unlikely]] {
       if (!inspectMessage(reader.rest())) break;
-      sound += lastBatchBytes_;
-      reader = record::BatchReader(records.slice(sound));
+      intactBytes += lastBatchBytes_;
+      reader = record::BatchReader(records.slice(intactBytes));
       continue;
     }
     auto batch = reader.next();
@@ -62,15 +62,15 @@ void FetchedPartition::inspect(const Buffer& records) {
       }
     }
     lastBatchBytes_ = (*batch)->sizeInBytes();
-    sound += lastBatchBytes_;
+    intactBytes += lastBatchBytes_;
     nextFetch_ = std::max(nextFetch_, header.nextOffset());
     lastBatch_ = BatchFingerprint{header.lastOffset(), header.crc};
   }
-  if (sound == 0 && !error_ && !records.empty()) {
+  if (intactBytes == 0 && !error_ && !records.empty()) {
     error_ = Error(ErrorCode::MessageTooLarge, "the first batch at this offset does not fit in the fetch response");
   }
-  sizeInBytes_ = sound;
-  batches_ = record::BatchReader(records.slice(0, sound));
+  sizeInBytes_ = intactBytes;
+  batches_ = record::BatchReader(records.slice(0, intactBytes));
 }
 
 bool FetchedPartition::inspectMessage(BytesView bytes) {
@@ -89,12 +89,12 @@ std::size_t FetchedPartition::memoryInBytes() const noexcept {
   return sizeInBytes_ + (inBatch_ && isCopy ? records_.bytes().size() : 0);
 }
 
-Status FetchedPartition::damage() const {
-  if (isBrokerError_) return klamm::fail(damage_);
-  return klamm::fail(damage_.code(), "reading " + source_.partition->toString() + " at offset " +
-                                         std::to_string(position_) +
-                                         (damage_.context().empty() ? std::string() : ": " + damage_.context()) +
-                                         "; seek past it to continue");
+Status FetchedPartition::readError() const {
+  if (isBrokerError_) return klamm::fail(readError_);
+  return klamm::fail(readError_.code(),
+                     "reading " + source_.partition->toString() + " at offset " + std::to_string(position_) +
+                         (readError_.context().empty() ? std::string() : ": " + readError_.context()) +
+                         "; seek past it to continue");
 }
 
 bool FetchedPartition::shouldSkip(const record::RecordBatchView& batch) {
@@ -140,7 +140,7 @@ void FetchedPartition::nextMessages() {
   }
   auto converted = record::convertMessages(rest, source_.checkCrcs, kMaxDecompressedBatch);
   if (!converted) {
-    damage_ = converted.error();
+    readError_ = converted.error();
     return;
   }
   header_ = converted->header;
@@ -159,7 +159,7 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
   auto batch = batches_.next();
   if (!batch || !*batch) {  // inspect() checked these batches, so any error comes after them
     drained_ = true;
-    damage_ = error_;
+    readError_ = error_;
     return;
   }
   header_ = (*batch)->header();
@@ -170,14 +170,14 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
   position_ = std::max(position_, header_.baseOffset);
   auto records = recordsOf(**batch, helper);
   if (!records) {
-    damage_ = records.error();
+    readError_ = records.error();
     return;
   }
   records_ = std::move(*records);
   inBatch_ = true;
 }
 
-detail::RecordRun FetchedPartition::describe(const record::RecordReader::Run& passed, detail::FetchedRecords& out) {
+detail::RecordRun FetchedPartition::makeRun(const record::RecordReader::Run& passed, detail::FetchedRecords& out) {
   const auto& bytes = records_.bytes().owner();
   if (!memory_ || memory_->bytes != bytes)
     memory_ = std::make_shared<const RecordMemory>(RecordMemory{bytes, source_.partition});
@@ -192,7 +192,7 @@ bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, d
   if (decoder != nullptr) start = records_;
   record::RecordReader::Run passed = records_.pass(position_, limit);
   if (passed.count == 0) return true;
-  detail::RecordRun run = describe(passed, out);
+  detail::RecordRun run = makeRun(passed, out);
   if (decoder != nullptr) run.count = decoder->decode(*source_.partition, run, out.owners.back(), out.count);
   const bool isWhole = run.count == passed.count;
   if (!isWhole) {
@@ -215,7 +215,7 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
   const std::int64_t from = position_;
   bool isRejected = false;
   std::size_t opened = inBatch_ ? header_.sizeInBytes() : 0;
-  while (out.count - before < limit && !drained_ && !damage_) {
+  while (out.count - before < limit && !drained_ && !readError_) {
     if (!inBatch_) {
       // Assume that the next batch is as large as the last.
       if (position_ > from && opened + header_.sizeInBytes() > maxBytes && position_ < nextFetch_) break;
@@ -226,12 +226,12 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
     isRejected = !takeRun(limit - (out.count - before), out, decoder);
     if (isRejected || (out.count - before == limit && records_.remaining() > 0)) break;
     if (auto read = records_.status(); !read)
-      damage_ = read.error();
+      readError_ = read.error();
     else
       closeBatch();
   }
   // If the last record has just met the limit, the response must not stay in memory until the next poll.
-  if (!inBatch_ && !damage_ && batches_.rest().empty()) nextBatch(helper);
+  if (!inBatch_ && !readError_ && batches_.rest().empty()) nextBatch(helper);
   if (position_ > from) {
     out.partitions.push_back({.partition = source_.partition,
                               .firstRun = firstRun,
@@ -242,7 +242,7 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
     return {};  // the next call reports any failure
   }
   if (isRejected) return klamm::fail(ErrorCode::SerializationFailed, "cannot deserialize a record");
-  if (damage_) return damage();
+  if (readError_) return readError();
   return {};
 }
 

@@ -88,7 +88,7 @@ class FetchedPartition {
                             std::size_t maxBytes = SIZE_MAX, DecompressionHelper* helper = nullptr);
   /// Returns the decompressed size of the records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
-  [[nodiscard]] bool drained() const noexcept { return drained_ && !damage_; }
+  [[nodiscard]] bool drained() const noexcept { return drained_ && !readError_; }
   /// Returns the offset after the records taken, past any compaction gaps and control batches.
   [[nodiscard]] std::int64_t position() const noexcept { return position_; }
   [[nodiscard]] std::optional<std::int32_t> epoch() const noexcept { return epoch_; }
@@ -107,8 +107,8 @@ class FetchedPartition {
   void closeBatch();
   /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
   [[nodiscard]] bool takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
-  [[nodiscard]] detail::RecordRun describe(const record::RecordReader::Run& passed, detail::FetchedRecords& out);
-  [[nodiscard]] Status damage() const;
+  [[nodiscard]] detail::RecordRun makeRun(const record::RecordReader::Run& passed, detail::FetchedRecords& out);
+  [[nodiscard]] Status readError() const;
 
   FetchedSource source_;
   std::size_t sizeInBytes_ = 0;
@@ -136,7 +136,7 @@ class FetchedPartition {
   std::optional<std::int32_t> epoch_;
   std::uint64_t bytesTaken_ = 0;
   bool drained_ = false;  ///< all valid batches have been taken
-  Error damage_;          ///< found by take(); no more records follow
+  Error readError_;       ///< found by take(); no more records follow
 };
 
 }  // namespace klamm::consumer

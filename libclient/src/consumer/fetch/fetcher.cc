@@ -81,9 +81,9 @@ std::int64_t Fetcher::predictedOffset(const Broker& broker, const PartitionState
   if (!broker.arriving) return state.nextFetch;
   const auto found = broker.arriving->predictions.find(state.name.get());
   if (found == broker.arriving->predictions.end()) return state.nextFetch;
-  const Prediction& promise = found->second;
-  const bool applies = promise.incarnation == state.incarnation && promise.from <= state.nextFetch;
-  return applies ? std::max(promise.next, state.nextFetch) : state.nextFetch;
+  const Prediction& prediction = found->second;
+  const bool applies = prediction.incarnation == state.incarnation && prediction.from <= state.nextFetch;
+  return applies ? std::max(prediction.next, state.nextFetch) : state.nextFetch;
 }
 
 RequestedPartition Fetcher::requestFor(const Broker& broker, const PartitionState& state, const Route& route) const {
@@ -179,7 +179,8 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
   AssignedPartitions& partitions = subscriptions.partitions();
   for (const auto& [node, broker] : brokers_) {
     if (!broker.arriving) continue;
-    for (const RequestedPartition& one : broker.arriving->begun) partitions.edit(one.name, one.incarnation);
+    for (const RequestedPartition& requested : broker.arriving->previewed)
+      partitions.edit(requested.name, requested.incarnation);
   }
   // An idle partition has no grown limit, so more room than partitionMaxBytes makes no difference to it.
   const FetchInputs current{
@@ -300,16 +301,17 @@ bool Fetcher::onPreview(client::NodeId node, const FetchPreview& preview) {
   if (!broker.inFlight || broker.arriving) return false;
   std::vector<RequestedPartition> order;
   std::map<const TopicPartition*, Prediction> predictions;
-  for (const FetchPreview::Partition& one : preview.partitions()) {
-    const RequestedPartition* requested = broker.session.find(one.topic, one.topicId, one.index);
+  for (const FetchPreview::Partition& partition : preview.partitions()) {
+    const RequestedPartition* requested = broker.session.find(partition.topic, partition.topicId, partition.index);
     if (requested == nullptr) return false;
-    if (one.next >= 0 && one.next <= requested->target.offset) return false;  // no progress; leave it to apply()
-    predictions[requested->name.get()] = {requested->incarnation, requested->target.offset, one.next};
+    if (partition.next >= 0 && partition.next <= requested->target.offset)
+      return false;  // no progress; leave it to apply()
+    predictions[requested->name.get()] = {requested->incarnation, requested->target.offset, partition.next};
     order.push_back(*requested);
   }
   if (!broker.session.onPreview(preview.sessionId())) return false;
   broker.arriving.swap(broker.inFlight);
-  broker.arriving->begun = std::move(order);
+  broker.arriving->previewed = std::move(order);
   broker.arriving->predictions = std::move(predictions);
   return true;
 }
@@ -326,8 +328,8 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
                                                      TimePoint now) {
   ValidatedResponse result;
   Broker& broker = brokers_[node];
-  const bool begun = broker.arriving.has_value();
-  std::optional<InFlight> requested = std::exchange(begun ? broker.arriving : broker.inFlight, std::nullopt);
+  const bool wasPreviewed = broker.arriving.has_value();
+  std::optional<InFlight> requested = std::exchange(wasPreviewed ? broker.arriving : broker.inFlight, std::nullopt);
   if (!requested) return result;
   FetchSession& session = broker.session;
   if (!response) {
@@ -339,7 +341,7 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
   }
   broker.retryAt = {};
   result.timing = measure(broker, *requested, now);
-  if (!begun && !session.onResponse(*response)) {
+  if (!wasPreviewed && !session.onResponse(*response)) {
     // Replace an evicted session immediately, but back off if a full request also fails.
     if (session.isFull()) broker.retryAt = now + settings_.retryBackoff;
     result.wantsNewMetadata =
@@ -353,8 +355,8 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
     if (result.partitions.empty()) result.partitions.reserve(topic.partitions.size());
     for (auto& data : topic.partitions) {
       const RequestedPartition* of = nullptr;
-      if (begun) {  // the session may have different partitions by now
-        if (place < requested->begun.size()) of = &requested->begun[place++];
+      if (wasPreviewed) {  // the session may have different partitions by now
+        if (place < requested->previewed.size()) of = &requested->previewed[place++];
         if (of != nullptr && of->name->partition != data.partitionIndex) of = nullptr;
       } else {
         of = session.find(topic.topic, topic.topicId, data.partitionIndex);
@@ -372,8 +374,8 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
     }
   }
   result.firstReads = std::move(requested->firstReads);
-  for (const PartitionResult& one : result.partitions) {
-    if (one.error != ErrorCode::None) result.firstReads.erase(*one.name);
+  for (const PartitionResult& partition : result.partitions) {
+    if (partition.error != ErrorCode::None) result.firstReads.erase(*partition.name);
   }
   for (const auto& endpoint : response->nodeEndpoints)
     result.nodes.push_back(
@@ -391,7 +393,7 @@ bool Fetcher::alignWithBuffered(PartitionResult& result, const PartitionState& s
   return true;
 }
 
-void Fetcher::applyLoss(const ValidatedResponse& result, AssignedPartitions& partitions) {
+void Fetcher::applyLostResponse(const ValidatedResponse& result, AssignedPartitions& partitions) {
   for (const auto& [name, state] : partitions) {
     // Fall back from an unresponsive follower to the leader.
     if (state.preferredReplica == result.lostNode) partitions.mark(state).preferredReplica = -1;
@@ -403,36 +405,39 @@ void Fetcher::applyLoss(const ValidatedResponse& result, AssignedPartitions& par
 bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
   AssignedPartitions& partitions = subscriptions.partitions();
   bool refresh = result.wantsNewMetadata;
-  if (result.lostNode >= 0) applyLoss(result, partitions);
+  if (result.lostNode >= 0) applyLostResponse(result, partitions);
   for (const auto& [name, incarnation] : result.firstReads) {
     if (PartitionState* state = partitions.edit(name, incarnation)) state->tieToTopic();
   }
   const bool adapts = settings_.growthBudget > 0 && main_ == nullptr;
   Samples samples;
-  for (PartitionResult& one : result.partitions) {
-    PartitionState* state = partitions.edit(one.name, one.incarnation);
-    if (state == nullptr || !alignWithBuffered(one, *state)) continue;  // the position has jumped
-    if (one.error != ErrorCode::None) {
-      refresh = applyError(one, *state, buffer, now) || refresh;
+  for (PartitionResult& partition : result.partitions) {
+    PartitionState* state = partitions.edit(partition.name, partition.incarnation);
+    if (state == nullptr || !alignWithBuffered(partition, *state)) continue;  // the position has jumped
+    if (partition.error != ErrorCode::None) {
+      refresh = applyError(partition, *state, buffer, now) || refresh;
       continue;
     }
     const bool mayBeOutdated = result.sentAt < state->endLookedUpAt;  // it must not lower the lookup's end
-    if (one.highWatermark > (mayBeOutdated ? state->highWatermark : -1)) state->highWatermark = one.highWatermark;
-    if (one.lastStableOffset > (mayBeOutdated ? state->lastStableOffset : -1))
-      state->lastStableOffset = one.lastStableOffset;
-    if (one.logStartOffset >= 0) state->logStartOffset = one.logStartOffset;
-    if (one.fromReplica && one.preferredReplica == state->preferredReplica && one.preferredReplica >= 0) {
+    if (partition.highWatermark > (mayBeOutdated ? state->highWatermark : -1))
+      state->highWatermark = partition.highWatermark;
+    if (partition.lastStableOffset > (mayBeOutdated ? state->lastStableOffset : -1))
+      state->lastStableOffset = partition.lastStableOffset;
+    if (partition.logStartOffset >= 0) state->logStartOffset = partition.logStartOffset;
+    if (partition.fromReplica && partition.preferredReplica == state->preferredReplica &&
+        partition.preferredReplica >= 0) {
       refresh = true;  // a replica does not redirect to itself, so its address now belongs to the leader
       state->retryAt = now + settings_.retryBackoff;
     }
-    if (one.preferredReplica >= 0) {  // also the same one again, when it had expired
-      state->preferredReplica = one.preferredReplica;
+    if (partition.preferredReplica >= 0) {  // also the same one again, when it had expired
+      state->preferredReplica = partition.preferredReplica;
       state->preferredUntil = now + settings_.metadataMaxAge;
     }
-    if (!one.records) continue;
-    FetchGrowth::Sample sample{
-        .bytes = one.records->sizeInBytes(), .applicationKeepsUp = state->bufferedBytes == 0, .timing = result.timing};
-    applyRecords(one, *state, buffer, now);
+    if (!partition.records) continue;
+    FetchGrowth::Sample sample{.bytes = partition.records->sizeInBytes(),
+                               .applicationKeepsUp = state->bufferedBytes == 0,
+                               .timing = result.timing};
+    applyRecords(partition, *state, buffer, now);
     sample.isBehind = isBehind(*state);
     if (adapts && (sample.isBehind || limitOf(*state) > settings_.partitionMaxBytes))
       samples.emplace_back(state, sample);

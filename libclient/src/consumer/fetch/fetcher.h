@@ -147,8 +147,8 @@ class Fetcher {
     std::size_t partitionCount = 0;
     FirstReads firstReads = {};
     /// The partitions in response order, once the response has begun. The session may have others by its end.
-    std::vector<RequestedPartition> begun = {};
-    std::map<const TopicPartition*, Prediction> predictions = {};  ///< by the names in `begun`
+    std::vector<RequestedPartition> previewed = {};
+    std::map<const TopicPartition*, Prediction> predictions = {};  ///< by the names in `previewed`
   };
   struct Broker {
     FetchSession session = {};
@@ -172,7 +172,7 @@ class Fetcher {
   struct FetchInputs {
     std::uint64_t clusterVersion = 0;
     std::uint64_t assignmentVersion = 0;
-    std::optional<std::int32_t> room = {};
+    std::optional<std::int32_t> fetchLimit = {};
     friend bool operator==(const FetchInputs&, const FetchInputs&) = default;
   };
   using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
@@ -203,7 +203,7 @@ class Fetcher {
   [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
   [[nodiscard]] static FetchTiming measure(Broker& broker, const InFlight& request, TimePoint now);
   [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
-  static void applyLoss(const ValidatedResponse& result, AssignedPartitions& partitions);
+  static void applyLostResponse(const ValidatedResponse& result, AssignedPartitions& partitions);
   void adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
   [[nodiscard]] static bool alignWithBuffered(PartitionResult& result, const PartitionState& state);

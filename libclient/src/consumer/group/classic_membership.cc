@@ -37,7 +37,7 @@ ClassicMembership::ClassicMembership(GroupSettings settings, std::vector<std::sh
 
 void ClassicMembership::transitionTo(State to) {
   kStates.move(state_, to);
-  step_.end();  // ignore any response that belongs to the previous state
+  pendingRequest_.end();  // ignore any response that belongs to the previous state
   awaited_ = 0;
   mayJoin_ = false;
 }
@@ -89,8 +89,9 @@ void ClassicMembership::rebalance(const std::string& reason) {
 void ClassicMembership::rejoin(const std::string& reason) {
   if (state_ != State::Stable) return;
   GroupEvent event{.kind = GroupEvent::Kind::Reconcile, .revokesAll = !isCooperative_};
-  std::copy_if(owned_.begin(), owned_.end(), std::back_inserter(event.revoked),
-               [this](const TopicPartition& one) { return !isCooperative_ || !topics_.contains(one.topic); });
+  std::copy_if(
+      owned_.begin(), owned_.end(), std::back_inserter(event.revoked),
+      [this](const TopicPartition& partition) { return !isCooperative_ || !topics_.contains(partition.topic); });
   for (const TopicPartition& partition : event.revoked) owned_.erase(partition);
   release(std::move(event), reason);
 }
@@ -105,7 +106,7 @@ void ClassicMembership::release(GroupEvent event, const std::string& reason) {
 void ClassicMembership::forgetGeneration() {
   generation_ = -1;
   heartbeat_.end();  // its response is about the old generation
-  leads_ = false;
+  isLeader_ = false;
   owned_.clear();
 }
 
@@ -148,7 +149,7 @@ void ClassicMembership::clusterChanged(const client::Snapshot& cluster, TimePoin
   cluster_ = cluster;
   if (state_ == State::Assigning)
     tryToAssign(now);
-  else if (leads_ && state_ == State::Stable && assignmentMetadata_.differsFrom(*cluster_))
+  else if (isLeader_ && state_ == State::Stable && assignmentMetadata_.differsFrom(*cluster_))
     rejoin("cached metadata has changed");
 }
 
@@ -176,7 +177,7 @@ void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result
   if (!response) checkCoordinator(response.error());
   if (heartbeat_.end(ticket)) {
     onHeartbeat(std::move(response), now);
-  } else if (step_.end(ticket)) {
+  } else if (pendingRequest_.end(ticket)) {
     if (state_ == State::Joining)
       onJoin(std::move(response), now);
     else if (state_ == State::Syncing)
@@ -233,8 +234,9 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
 }
 
 void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint now) {
-  const auto chosen = std::find_if(assignors_.begin(), assignors_.end(),
-                                   [&](const NamedAssignor& one) { return one.name == response.protocolName; });
+  const auto chosen = std::find_if(assignors_.begin(), assignors_.end(), [&](const NamedAssignor& assignor) {
+    return assignor.name == response.protocolName;
+  });
   if ((response.protocolType && *response.protocolType != kProtocolType) || chosen == assignors_.end()) {
     failJoin(Error(ErrorCode::InconsistentGroupProtocol,
                    "group '" + settings_.groupId + "' chose the protocol '" + response.protocolName.value_or("") + "'"),
@@ -252,9 +254,9 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   assignments_.clear();
   members_.clear();
   groupTopics_.clear();
-  leads_ = response.leader == memberId_;
+  isLeader_ = response.leader == memberId_;
   skipsAssignment_ = response.skipAssignment;
-  if (!leads_) {
+  if (!isLeader_) {
     transitionTo(State::Syncing);
     return;
   }
@@ -308,8 +310,8 @@ void ClassicMembership::assigned(std::uint64_t event, const std::optional<Member
     transitionTo(State::Joining);
     return;
   }
-  for (const auto& [member, share] : *assignments) {
-    auto bytes = encodeAssignment(share);
+  for (const auto& [member, assignment] : *assignments) {
+    auto bytes = encodeAssignment(assignment);
     if (!bytes) {
       failJoin(bytes.error(), now);
       return;
@@ -352,7 +354,7 @@ void ClassicMembership::sendJoin(GroupActions& actions, TimePoint now) {
   hasRejoined_ = true;
   mayJoin_ = false;
   const Duration timeout = std::max(settings_.requestTimeout, settings_.maxPollInterval + kJoinLapse);
-  actions.requests.push_back({std::move(join), step_.begin(), timeout});
+  actions.requests.push_back({std::move(join), pendingRequest_.begin(), timeout});
 }
 
 // ---- SyncGroup ------------------------------------------------------------------------------------------------------
@@ -366,7 +368,8 @@ void ClassicMembership::sendSync(GroupActions& actions) {
   sync.protocolType = kProtocolType;
   sync.protocolName = chosen_.name;
   sync.assignments = assignments_;
-  actions.requests.push_back({std::move(sync), step_.begin(), settings_.requestTimeout + settings_.maxPollInterval});
+  actions.requests.push_back(
+      {std::move(sync), pendingRequest_.begin(), settings_.requestTimeout + settings_.maxPollInterval});
 }
 
 void ClassicMembership::onSync(Result<GroupResponse> response, TimePoint now) {
@@ -391,25 +394,25 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
              now);
     return;
   }
-  auto share = decodeAssignment(response.assignment);
-  if (!share) {
-    failJoin(
-        Error(share.error().code(), "the assignment of group '" + settings_.groupId + "': " + share.error().context()),
-        now);
+  auto assignment = decodeAssignment(response.assignment);
+  if (!assignment) {
+    failJoin(Error(assignment.error().code(),
+                   "the assignment of group '" + settings_.groupId + "': " + assignment.error().context()),
+             now);
     return;
   }
   lastHeard_ = now;
   assignments_.clear();
   rejoinReason_.clear();
   transitionTo(State::Stable);
-  const auto isSubscribed = [this](const TopicPartition& one) { return subscribesTo(one.topic); };
-  if (!std::all_of(share->partitions.begin(), share->partitions.end(), isSubscribed)) {
+  const auto isSubscribed = [this](const TopicPartition& partition) { return subscribesTo(partition.topic); };
+  if (!std::all_of(assignment->partitions.begin(), assignment->partitions.end(), isSubscribed)) {
     if (++failedSyncs_ > kSyncsWithoutBackoff) backOff(now);
-    refuse(*share);
+    rejectAssignment(*assignment);
     return;
   }
   failedSyncs_ = 0;
-  GroupEvent event = adopt(std::move(*share));
+  GroupEvent event = adopt(std::move(*assignment));
   if (!event.revoked.empty()) {
     release(std::move(event), "need to revoke partitions and re-join");
     return;
@@ -417,26 +420,27 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
   emit(std::move(event));
   if (joinedTopics_ != topics_)
     rejoin("the subscription has changed");
-  else if (leads_ && cluster_)
+  else if (isLeader_ && cluster_)
     clusterChanged(cluster_, now);  // it may have changed while the group synchronised
 }
 
 /// Takes no new partition. A cooperative member still gives up those that the group has taken away.
-void ClassicMembership::refuse(const MemberAssignment& share) {
-  const std::set<TopicPartition> next(share.partitions.begin(), share.partitions.end());
+void ClassicMembership::rejectAssignment(const MemberAssignment& assignment) {
+  const std::set<TopicPartition> next(assignment.partitions.begin(), assignment.partitions.end());
   GroupEvent event{.kind = GroupEvent::Kind::Reconcile, .revokesAll = !isCooperative_};
-  std::copy_if(owned_.begin(), owned_.end(), std::back_inserter(event.revoked),
-               [&](const TopicPartition& one) { return !next.contains(one) || !subscribesTo(one.topic); });
+  std::copy_if(owned_.begin(), owned_.end(), std::back_inserter(event.revoked), [&](const TopicPartition& partition) {
+    return !next.contains(partition) || !subscribesTo(partition.topic);
+  });
   for (const TopicPartition& partition : event.revoked) owned_.erase(partition);
   release(std::move(event), "the assignment does not match the subscription");
 }
 
-GroupEvent ClassicMembership::adopt(MemberAssignment share) {
+GroupEvent ClassicMembership::adopt(MemberAssignment assignment) {
   GroupEvent event{.kind = GroupEvent::Kind::Reconcile};
-  std::set<TopicPartition> next(share.partitions.begin(), share.partitions.end());
+  std::set<TopicPartition> next(assignment.partitions.begin(), assignment.partitions.end());
   std::set_difference(owned_.begin(), owned_.end(), next.begin(), next.end(), std::back_inserter(event.revoked));
   std::set_difference(next.begin(), next.end(), owned_.begin(), owned_.end(), std::back_inserter(event.added));
-  event.assignment = GroupAssignment{std::move(share), metadata(), chosen_.assignor};
+  event.assignment = GroupAssignment{std::move(assignment), metadata(), chosen_.assignor};
   owned_ = std::move(next);
   return event;
 }
@@ -471,15 +475,15 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
 // ---- DescribeGroups -------------------------------------------------------------------------------------------------
 
 void ClassicMembership::pollDescribe(GroupActions& actions, TimePoint now) {
-  if (!checksOwners_ || state_ != State::Stable || step_.isOpen() || !coordinatorKnown_ || !cluster_) return;
+  if (!checksOwners_ || state_ != State::Stable || pendingRequest_.isOpen() || !coordinatorKnown_ || !cluster_) return;
   const auto isKnown = [this](const std::string& topic) { return cluster_->topic(topic) != nullptr; };
   if (!std::all_of(topics_.begin(), topics_.end(), isKnown)) return;
   if (retryAt_ > now) {
     actions.wakeAt = std::min(actions.wakeAt, retryAt_);
     return;
   }
-  actions.requests.push_back(
-      {protocol::DescribeGroupsRequest{.groups = {settings_.groupId}}, step_.begin(), settings_.requestTimeout});
+  actions.requests.push_back({protocol::DescribeGroupsRequest{.groups = {settings_.groupId}}, pendingRequest_.begin(),
+                              settings_.requestTimeout});
 }
 
 void ClassicMembership::onDescribe(Result<GroupResponse> response, TimePoint now) {
@@ -589,7 +593,7 @@ GroupActions ClassicMembership::poll(TimePoint now) {
   checkPollInterval(actions, now);
   if (state_ == State::Assigning) tryToAssign(now);
   if (state_ == State::Assigning && awaited_ == 0) actions.wakeAt = std::min(actions.wakeAt, metadataDeadline_);
-  const bool wantsToSend = (wantsToJoin() && mayJoin_) || (state_ == State::Syncing && !step_.isOpen());
+  const bool wantsToSend = (wantsToJoin() && mayJoin_) || (state_ == State::Syncing && !pendingRequest_.isOpen());
   if (wantsToSend && retryAt_ > now) {
     actions.wakeAt = std::min(actions.wakeAt, retryAt_);
   } else if (wantsToSend && !coordinatorKnown_) {

@@ -101,7 +101,7 @@ class ClassicMembership final : public Membership {
     return state_ == State::Stable || state_ == State::Releasing || !owned_.empty();
   }
   [[nodiscard]] bool heartbeats() const noexcept { return hasGeneration() && !hasRejoined_; }
-  [[nodiscard]] bool wantsToJoin() const noexcept { return state_ == State::Joining && !step_.isOpen(); }
+  [[nodiscard]] bool wantsToJoin() const noexcept { return state_ == State::Joining && !pendingRequest_.isOpen(); }
   void rejoin(const std::string& reason);
   /// Hands the application an event that it must apply before the member joins again.
   void release(GroupEvent event, const std::string& reason);
@@ -114,8 +114,8 @@ class ClassicMembership final : public Membership {
   void tryToAssign(TimePoint now);
   void onSync(Result<GroupResponse> response, TimePoint now);
   void synced(const protocol::SyncGroupResponse& response, TimePoint now);
-  [[nodiscard]] GroupEvent adopt(MemberAssignment share);
-  void refuse(const MemberAssignment& share);
+  [[nodiscard]] GroupEvent adopt(MemberAssignment assignment);
+  void rejectAssignment(const MemberAssignment& assignment);
   void onDescribe(Result<GroupResponse> response, TimePoint now);
   void syncFailed(ErrorCode code, TimePoint now);
   void onHeartbeat(Result<GroupResponse> response, TimePoint now);
@@ -148,7 +148,7 @@ class ClassicMembership final : public Membership {
   bool checksOwners_ = false;  ///< the assignment may be that of an earlier process
 
   // Leader only.
-  bool leads_ = false;
+  bool isLeader_ = false;
   bool skipsAssignment_ = false;
   MemberSubscriptions members_;
   std::set<std::string> groupTopics_;
@@ -156,7 +156,7 @@ class ClassicMembership final : public Membership {
   TimePoint metadataDeadline_ = TimePoint::max();
   std::vector<protocol::SyncGroupRequest::SyncGroupRequestAssignment> assignments_;
 
-  PendingResponse step_;  ///< the JoinGroup, SyncGroup or DescribeGroups under way
+  PendingResponse pendingRequest_;  ///< the JoinGroup, SyncGroup or DescribeGroups under way
   PendingResponse heartbeat_;
   int failedSyncs_ = 0;  ///< consecutive SyncGroup failures
   TimePoint nextHeartbeat_ = {};

@@ -202,7 +202,7 @@ void ConsumerMembership::reconcile() {
   awaited_ = emit({.kind = GroupEvent::Kind::Reconcile,
                    .revoked = before.without(next),
                    .added = next.without(before),
-                   .assignment = GroupAssignment{.share = {.partitions = next.without(none)}, .member = metadata()},
+                   .assignment = GroupAssignment{.assigned = {.partitions = next.without(none)}, .member = metadata()},
                    .commits = true});
   next_ = std::move(next);
   kStates.move(state_, State::Reconciling);

@@ -16,7 +16,7 @@ constexpr std::int16_t kVersion = 3;
 template <class Entry>
 std::vector<Entry> groupedByTopic(const TopicPartitions& partitions) {
   std::map<std::string, std::vector<std::int32_t>> byTopic;
-  for (const TopicPartition& one : partitions) byTopic[one.topic].push_back(one.partition);
+  for (const TopicPartition& partition : partitions) byTopic[partition.topic].push_back(partition.partition);
   std::vector<Entry> result;
   for (auto& [topic, numbers] : byTopic) {
     std::sort(numbers.begin(), numbers.end());
@@ -79,15 +79,15 @@ Result<Buffer> encodeAssignment(const MemberAssignment& assignment) {
   using Message = protocol::ConsumerProtocolAssignment;
   Message message;
   message.userData = nullIfEmpty(assignment.userData);
-  for (const TopicPartition& one : assignment.partitions) {  // keep the assignor's order, as Java does
+  for (const TopicPartition& partition : assignment.partitions) {  // keep the assignor's order, as Java does
     auto& topics = message.assignedPartitions;
     auto entry =
-        std::find_if(topics.begin(), topics.end(), [&](const auto& topic) { return topic.topic == one.topic; });
+        std::find_if(topics.begin(), topics.end(), [&](const auto& topic) { return topic.topic == partition.topic; });
     if (entry == topics.end()) {
-      topics.emplace_back().topic = one.topic;
+      topics.emplace_back().topic = partition.topic;
       entry = topics.end() - 1;
     }
-    entry->partitions.push_back(one.partition);
+    entry->partitions.push_back(partition.partition);
   }
   return protocol::encodeVersioned(message, kVersion);
 }

@@ -65,8 +65,8 @@ AssignmentMetadata::AssignmentMetadata(const client::ClusterSnapshot& cluster, c
 
 bool AssignmentMetadata::areAmong(const Racks& racks, const Racks& other) {
   return std::ranges::all_of(racks, [&](const auto& replica) {
-    const auto matches = [&](const auto& one) {
-      return one.second ? one.second == replica.second : one.first == replica.first;
+    const auto matches = [&](const auto& candidate) {
+      return candidate.second ? candidate.second == replica.second : candidate.first == replica.first;
     };
     return !replica.second || std::ranges::any_of(other, matches);
   });
@@ -97,10 +97,10 @@ bool hasPartitionWithoutOwner(const protocol::DescribeGroupsResponse::DescribedG
   if (group.groupState != "Stable") return false;
   std::set<TopicPartition> owned;
   for (const auto& member : group.members) {
-    const auto share = decodeAssignment(member.memberAssignment);
+    const auto assignment = decodeAssignment(member.memberAssignment);
     const auto subscription = decodeSubscription(member.memberMetadata);
-    if (!share || !subscription) return false;
-    owned.insert(share->partitions.begin(), share->partitions.end());
+    if (!assignment || !subscription) return false;
+    owned.insert(assignment->partitions.begin(), assignment->partitions.end());
     owned.insert(subscription->ownedPartitions.begin(), subscription->ownedPartitions.end());
   }
   for (const std::string& topic : topics) {

@@ -51,7 +51,7 @@ struct GroupSettings {
 
 /// Everything that a member owns after a rebalance.
 struct GroupAssignment {
-  MemberAssignment share = {};
+  MemberAssignment assigned = {};
   ConsumerGroupMetadata member = {};
   std::shared_ptr<PartitionAssignor> assignor = {};  ///< null if the broker assigns
 };

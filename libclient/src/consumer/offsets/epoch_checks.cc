@@ -39,20 +39,20 @@ std::optional<std::int64_t> EpochChecks::takeEnd(const TopicPartition& partition
 
 TimePoint EpochChecks::run(const client::ClusterSnapshot& cluster, TimePoint now) {
   if (coordinator_.node()) hasCoordinator_ = true;
-  std::erase_if(checks_, [&](const auto& one) { return now - one.second.neededAt > requestTimeout_; });
+  std::erase_if(checks_, [&](const auto& entry) { return now - entry.second.neededAt > requestTimeout_; });
   const std::set<std::string> topics = std::exchange(topics_, {});
   if (topics.empty() || cluster.nodes.empty()) return TimePoint::max();
   if (now < nextRound_) return nextRound_;
   nextRound_ = now + kEpochCheckInterval;
   if (hasCoordinator_) coordinator_.lookUpIfUnknown(now);
-  if (const auto coordinator = coordinator_.node()) ask(*coordinator, topics);
+  if (const auto coordinator = coordinator_.node()) requestMetadata(*coordinator, topics);
   const auto next = cluster.nodes.upper_bound(lastQueried_);
   lastQueried_ = next != cluster.nodes.end() ? next->first : cluster.nodes.begin()->first;
-  ask(lastQueried_, topics);
+  requestMetadata(lastQueried_, topics);
   return nextRound_;
 }
 
-void EpochChecks::ask(client::NodeId node, const std::set<std::string>& topics) {
+void EpochChecks::requestMetadata(client::NodeId node, const std::set<std::string>& topics) {
   if (!inFlight_.insert(node).second) return;
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = false;

@@ -50,7 +50,7 @@ class EpochChecks {
     bool isForeign = false;
   };
 
-  void ask(client::NodeId node, const std::set<std::string>& topics);
+  void requestMetadata(client::NodeId node, const std::set<std::string>& topics);
   void onResponse(client::NodeId node, const protocol::MetadataResponse& response);
   void lookUpEnds(OffsetTargets targets);
   void confirm(Check& check, client::NodeId node, std::size_t liveBrokers);

@@ -51,11 +51,11 @@ FoundOffsets foundOffsets(const protocol::ListOffsetsResponse& response) {
   FoundOffsets found;
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
-      FoundOffset& one = found[{topic.name, partition.partitionIndex}];
-      one.error = partition.errorCode;
-      one.offset = partition.offset;
-      one.timestamp = partition.timestamp;
-      if (partition.leaderEpoch >= 0) one.leaderEpoch = partition.leaderEpoch;
+      FoundOffset& entry = found[{topic.name, partition.partitionIndex}];
+      entry.error = partition.errorCode;
+      entry.offset = partition.offset;
+      entry.timestamp = partition.timestamp;
+      if (partition.leaderEpoch >= 0) entry.leaderEpoch = partition.leaderEpoch;
     }
   }
   return found;
@@ -63,7 +63,7 @@ FoundOffsets foundOffsets(const protocol::ListOffsetsResponse& response) {
 
 void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore) {
   auto query = std::make_shared<Query>();
-  query->open = std::move(targets);
+  query->remaining = std::move(targets);
   query->retryAt = notBefore;
   query->deadline = deadline;
   query->done = std::move(done);
@@ -73,7 +73,7 @@ void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done, 
 void OffsetQueries::clusterChanged(const client::ClusterSnapshot& cluster) {
   for (const auto& query : queries_) {
     query->retryAt = {};
-    for (const auto& [partition, timestamp] : query->open) {
+    for (const auto& [partition, timestamp] : query->remaining) {
       const client::TopicMetadata* topic = cluster.topic(partition.topic);
       if (topic == nullptr || !client::refusesTopic(topic->error)) continue;
       addFailure(query->failed, client::topicError(topic->error, topic->name), topic->name);
@@ -87,7 +87,7 @@ void OffsetQueries::fail(const Error& error) {
 
 void OffsetQueries::addTopics(std::set<std::string>& topics) const {
   for (const auto& query : queries_) {
-    for (const auto& [partition, timestamp] : query->open) topics.insert(partition.topic);
+    for (const auto& [partition, timestamp] : query->remaining) topics.insert(partition.topic);
   }
 }
 
@@ -95,14 +95,14 @@ TimePoint OffsetQueries::run(TimePoint now) {
   TimePoint wakeAt = TimePoint::max();
   for (auto at = queries_.begin(); at != queries_.end();) {
     const std::shared_ptr<Query> query = *at;
-    if (query->failed || query->open.empty() || query->deadline <= now) {
+    if (query->failed || query->remaining.empty() || query->deadline <= now) {
       at = queries_.erase(at);
       if (query->failed)
         query->done(klamm::fail(query->failed));
-      else if (query->open.empty())
+      else if (query->remaining.empty())
         query->done(std::move(query->found));
       else
-        query->done(klamm::fail(ErrorCode::RequestTimedOut, pendingReason(query->open.begin()->first)));
+        query->done(klamm::fail(ErrorCode::RequestTimedOut, pendingReason(query->remaining.begin()->first)));
       continue;
     }
     if (query->inFlight == 0 && query->retryAt <= now) send(query, now);
@@ -122,7 +122,7 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
   auto leaderQueries =
-      queriesByLeader(query->open, *metadata_.snapshot(), settings_.readCommitted, options.timeout, withoutLeader);
+      queriesByLeader(query->remaining, *metadata_.snapshot(), settings_.readCommitted, options.timeout, withoutLeader);
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
   for (const TopicPartition& partition : withoutLeader) {
@@ -143,20 +143,20 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
   --query->inFlight;
   const TimePoint now = clock_.now();
   if (!response) {
-    for (const auto& [partition, timestamp] : query->open) stalls_.fail(partition, response.error(), now);
+    for (const auto& [partition, timestamp] : query->remaining) stalls_.fail(partition, response.error(), now);
     if (!client::isRetriableFailure(kListOffsets, response.error().code()))
       query->failed = response.error();
     else
       metadata_.requestUpdate("ListOffsets failed");
   } else {
     for (const auto& [partition, found] : foundOffsets(*response)) {
-      const auto open = query->open.find(partition);
-      if (open == query->open.end()) continue;
+      const auto remaining = query->remaining.find(partition);
+      if (remaining == query->remaining.end()) continue;
       const client::Reaction reaction = client::reactionTo(kListOffsets, found.error);
       if (reaction == client::Reaction::Accept) {
         stalls_.succeed(partition, now);
         query->found[partition] = found;
-        query->open.erase(open);
+        query->remaining.erase(remaining);
       } else if (client::isRetriableFailure(reaction)) {
         stalls_.fail(partition, found.error, now);
         metadata_.requestUpdate(errorName(found.error));

@@ -78,7 +78,7 @@ class OffsetQueries {
 
  private:
   struct Query {
-    OffsetTargets open = {};
+    OffsetTargets remaining = {};
     FoundOffsets found = {};
     TimePoint deadline = {};
     TimePoint retryAt = {};

@@ -71,10 +71,10 @@ void finish(Operation& operation, Outcome&& outcome) {
 
 /// Moves the operations whose deadline has passed from `from` to `late`.
 template <class Operations, class Pointer>
-void takeLate(Operations& from, TimePoint now, std::vector<Pointer>& late) {
-  const auto isLate = [now](const Pointer& one) { return one->deadline <= now; };
-  std::copy_if(from.begin(), from.end(), std::back_inserter(late), isLate);
-  std::erase_if(from, isLate);
+void takeExpired(Operations& from, TimePoint now, std::vector<Pointer>& expired) {
+  const auto isExpired = [now](const Pointer& operation) { return operation->deadline <= now; };
+  std::copy_if(from.begin(), from.end(), std::back_inserter(expired), isExpired);
+  std::erase_if(from, isExpired);
 }
 
 Error timedOut(const std::string& what, const Error& cause) {
@@ -85,7 +85,7 @@ Error rebalanceError() {
   return Error(ErrorCode::RebalanceInProgress, "the group is rebalancing: poll() until it is done, then commit again");
 }
 
-Error storedError(const OffsetCommits::Commit& commit) {
+Error partialCommitError(const OffsetCommits::Commit& commit) {
   if (commit.isUndecided)
     return Error(ErrorCode::RetriableCommitFailed, "a topic has a new id, and its offsets are not checked yet");
   if (!commit.isIncomplete) return {};
@@ -95,7 +95,7 @@ Error storedError(const OffsetCommits::Commit& commit) {
 /// Newer responses have only the topic's id.
 std::string nameOf(const OffsetCommits::Commit& commit, const std::string& name, const Uuid& topicId) {
   const auto found = std::find_if(commit.topicIds.begin(), commit.topicIds.end(),
-                                  [&](const auto& one) { return one.second == topicId; });
+                                  [&](const auto& entry) { return entry.second == topicId; });
   return found == commit.topicIds.end() ? name : found->first.topic;
 }
 
@@ -187,9 +187,9 @@ bool OffsetCommits::expire(TimePoint now) {
   std::vector<CommitPtr> commits;
   std::vector<LookupPtr> lookups;
   if (blockingCommit_ && blockingCommit_->deadline <= now) commits.push_back(std::exchange(blockingCommit_, nullptr));
-  takeLate(commits_, now, commits);
-  takeLate(sentLookups_, now, lookups);
-  takeLate(lookups_, now, lookups);
+  takeExpired(commits_, now, commits);
+  takeExpired(sentLookups_, now, lookups);
+  takeExpired(lookups_, now, lookups);
   for (const CommitPtr& commit : commits) {
     *commit->abandoned = true;
     finish(*commit, commit->untilDeadline
@@ -219,7 +219,7 @@ TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
 
 bool OffsetCommits::isAnyDue(TimePoint now) const {
   if (!commits_.empty()) return commits_.front()->retry.at <= now || *commits_.front()->abandoned;
-  return std::ranges::any_of(lookups_, [now](const LookupPtr& one) { return one->retry.at <= now; });
+  return std::ranges::any_of(lookups_, [now](const LookupPtr& lookup) { return lookup->retry.at <= now; });
 }
 
 TimePoint OffsetCommits::run(TimePoint now) {
@@ -238,12 +238,12 @@ TimePoint OffsetCommits::run(TimePoint now) {
 }
 
 TimePoint OffsetCommits::failWithoutCoordinator(TimePoint now) {
-  const auto isOnce = [](const CommitPtr& one) { return !one->untilDeadline; };
-  if (std::none_of(commits_.begin(), commits_.end(), isOnce)) return TimePoint::max();
+  const auto isSingleAttempt = [](const CommitPtr& commit) { return !commit->untilDeadline; };
+  if (std::none_of(commits_.begin(), commits_.end(), isSingleAttempt)) return TimePoint::max();
   if (!coordinator_.isLookupFailing()) return now + GroupCoordinatorLink::kWatchInterval;
   std::vector<CommitPtr> failed;
-  std::copy_if(commits_.begin(), commits_.end(), std::back_inserter(failed), isOnce);
-  std::erase_if(commits_, isOnce);
+  std::copy_if(commits_.begin(), commits_.end(), std::back_inserter(failed), isSingleAttempt);
+  std::erase_if(commits_, isSingleAttempt);
   for (const CommitPtr& commit : failed)
     finish(*commit, Error(ErrorCode::RetriableCommitFailed, "the group's coordinator is not available"));
   return TimePoint::max();
@@ -251,10 +251,10 @@ TimePoint OffsetCommits::failWithoutCoordinator(TimePoint now) {
 
 bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
   if (commit.awaitsCheckUntil <= now || *commit.abandoned) return false;
-  return std::any_of(commit.offsets.begin(), commit.offsets.end(), [&](const auto& one) {
-    const auto id = commit.topicIds.find(one.first);
+  return std::any_of(commit.offsets.begin(), commit.offsets.end(), [&](const auto& entry) {
+    const auto id = commit.topicIds.find(entry.first);
     return id != commit.topicIds.end() &&
-           hooks_.validity(one.first, one.second.offset, id->second) == OffsetValidity::Undecided;
+           hooks_.validity(entry.first, entry.second.offset, id->second) == OffsetValidity::Undecided;
   });
 }
 
@@ -312,15 +312,15 @@ Error OffsetCommits::memberError(const Commit& commit) const {
   return {};
 }
 
-void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
-  Commit& commit = *open;
+void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
+  Commit& commit = *pending;
   if (const Error error = memberError(commit)) {
     finish(commit, error);
     return;
   }
   auto request = commitRequest(commit);
   if (request.topics.empty()) {
-    finish(commit, storedError(commit));
+    finish(commit, partialCommitError(commit));
     return;
   }
   request.groupId = settings_.groupId;
@@ -333,15 +333,16 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
   // With ids, the broker refuses the offsets of a deleted topic even if our metadata does not show the new one yet.
-  if (std::any_of(request.topics.begin(), request.topics.end(), [](const auto& one) { return one.topicId.isZero(); }))
+  if (std::any_of(request.topics.begin(), request.topics.end(),
+                  [](const auto& topic) { return topic.topicId.isZero(); }))
     options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
-  if (commit.untilDeadline) blockingCommit_ = open;
+  if (commit.untilDeadline) blockingCommit_ = pending;
   const std::int32_t generation = request.generationIdOrMemberEpoch;
   network_.send<protocol::OffsetCommitRequest>(node, client::Channel::Coordinator, std::move(request), options,
-                                               lifetime_.guard([this, node, open, generation, sentAt = clock_.now()](
+                                               lifetime_.guard([this, node, pending, generation, sentAt = clock_.now()](
                                                                    Result<protocol::OffsetCommitResponse> response) {
                                                  if (response) hooks_.responded(sentAt);
-                                                 onCommitResponse(node, open, generation, std::move(response));
+                                                 onCommitResponse(node, pending, generation, std::move(response));
                                                }));
 }
 
@@ -357,7 +358,7 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   if (reaction == Reaction::FindCoordinator || client::isAuthenticationFailure(error)) coordinator_.markUnknown(node);
   if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
-    finish(*commit, storedError(*commit));
+    finish(*commit, partialCommitError(*commit));
   else
     commitRefused(commit, generation, error, reaction);
   hooks_.changed();
@@ -370,9 +371,9 @@ void OffsetCommits::retry(const CommitPtr& commit) {
   commits_.push_front(commit);  // later commits were blocked, so order is preserved
 }
 
-void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation, const Error& error,
+void OffsetCommits::commitRefused(const CommitPtr& pending, std::int32_t generation, const Error& error,
                                   Reaction reaction) {
-  Commit& commit = *open;
+  Commit& commit = *pending;
   if (commit.givesUpOnDeletedTopics && isUnknownTopic(error.code())) {
     finish(commit, error);
     return;
@@ -383,7 +384,7 @@ void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation
   if (error.code() == ErrorCode::StaleMemberEpoch && commit.committer != Committer::Standalone) {
     hooks_.refused(error.code(), generation);
     if (mayRetry && hooks_.member().generationId >= 0) {
-      retry(open);
+      retry(pending);
       return;
     }
     finish(commit, commit.untilDeadline ? Error(ErrorCode::CommitFailed, error.context()) : error);
@@ -398,7 +399,7 @@ void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation
     else
       finish(commit, Error(ErrorCode::CommitFailed, error.context()));
   } else if (client::isRetriableFailure(reaction) && mayRetry) {
-    retry(open);
+    retry(pending);
   } else if (client::isRetriableFailure(reaction)) {
     finish(commit, Error(ErrorCode::RetriableCommitFailed, error.message()));
   } else {

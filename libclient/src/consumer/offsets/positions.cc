@@ -105,10 +105,10 @@ void Positions::noteEpochs(const OffsetMap& committed) {
   }
 }
 
-void Positions::retryLater(const std::vector<Pending>& requested, const Error& cause, TimePoint now) {
-  for (const Pending& one : requested) {
-    if (cause) stalls_.fail(one.partition, cause, now);
-    if (PartitionState* state = shared_.subscriptions.partitions().edit(one.partition, one.incarnation)) {
+void Positions::retryLater(const std::vector<PendingPartition>& requested, const Error& cause, TimePoint now) {
+  for (const PendingPartition& pending : requested) {
+    if (cause) stalls_.fail(pending.partition, cause, now);
+    if (PartitionState* state = shared_.subscriptions.partitions().edit(pending.partition, pending.incarnation)) {
       state->isLookingUp = false;
       state->retryAt = now + settings_.retryBackoff;
       shared_.subscriptions.suspend(*state);
@@ -135,7 +135,7 @@ void Positions::startWithoutCommit(PartitionState& state) {
 }
 
 void Positions::lookUpCommitted(TimePoint now) {
-  const auto requested = std::make_shared<std::vector<Pending>>();
+  const auto requested = std::make_shared<std::vector<PendingPartition>>();
   {
     const MutexLock lock(shared_.mutex);
     for (PartitionState* state : shared_.subscriptions.needingLookUp(Phase::Initializing, now)) {
@@ -149,15 +149,15 @@ void Positions::lookUpCommitted(TimePoint now) {
   }
   if (requested->empty()) return;
   OffsetCommits::Lookup lookup;
-  for (const Pending& one : *requested) lookup.partitions.push_back(one.partition);
+  for (const PendingPartition& pending : *requested) lookup.partitions.push_back(pending.partition);
   lookup.deadline = now + settings_.requestTimeout;
-  lookup.done =
-      lifetime_.guard([this, requested](Result<OffsetMap> offsets) { committedFound(*requested, std::move(offsets)); });
+  lookup.done = lifetime_.guard(
+      [this, requested](Result<OffsetMap> offsets) { onCommittedOffsets(*requested, std::move(offsets)); });
   commits_->lookUp(std::move(lookup));
   changed_();
 }
 
-void Positions::committedFound(const std::vector<Pending>& requested, Result<OffsetMap> offsets) {
+void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requested, Result<OffsetMap> offsets) {
   const TimePoint now = clock_.now();
   {
     const MutexLock lock(shared_.mutex);
@@ -166,15 +166,15 @@ void Positions::committedFound(const std::vector<Pending>& requested, Result<Off
       if (!offsets.error().retriable() && offsets.error().code() != ErrorCode::Closed) shared_.raise(offsets.error());
       retryLater(requested, {}, now);  // OffsetCommits logs it
     }
-    for (const Pending& one : requested) {
-      PartitionState* state = subscriptions.partitions().edit(one.partition, one.incarnation);
+    for (const PendingPartition& pending : requested) {
+      PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
       state->isLookingUp = false;
-      if (const auto found = offsets->find(one.partition); found != offsets->end()) {
-        log_.info("{}-{} starts at the committed offset {}", one.partition.topic, one.partition.partition,
+      if (const auto found = offsets->find(pending.partition); found != offsets->end()) {
+        log_.info("{}-{} starts at the committed offset {}", pending.partition.topic, pending.partition.partition,
                   found->second.offset);
         subscriptions.startAtCommit(*state,
-                                    {found->second.offset, found->second.leaderEpoch, leaderEpoch(one.partition)});
+                                    {found->second.offset, found->second.leaderEpoch, leaderEpoch(pending.partition)});
         noteMetadata(*state, *metadata_.snapshot());
       } else {
         startWithoutCommit(*state);
@@ -189,7 +189,7 @@ void Positions::committedFound(const std::vector<Pending>& requested, Result<Off
 
 void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
   OffsetTargets targets;
-  std::map<TopicPartition, Pending> pending;
+  std::map<TopicPartition, PendingPartition> pending;
   std::set<TopicPartition> withoutLeader;
   std::vector<LeaderQuery> requests;
   {
@@ -216,19 +216,20 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
   for (LeaderQuery& query : requests) {
-    const auto requested = std::make_shared<std::vector<Pending>>();
+    const auto requested = std::make_shared<std::vector<PendingPartition>>();
     for (const auto& topic : query.request.topics) {
       for (const auto& entry : topic.partitions) requested->push_back(pending[{topic.name, entry.partitionIndex}]);
     }
     network_.send<protocol::ListOffsetsRequest>(
         query.leader, client::Channel::General, std::move(query.request), options,
         lifetime_.guard([this, requested](Result<protocol::ListOffsetsResponse> response) {
-          resetFound(*requested, std::move(response));
+          onResetResponse(*requested, std::move(response));
         }));
   }
 }
 
-void Positions::resetFound(const std::vector<Pending>& requested, Result<protocol::ListOffsetsResponse> response) {
+void Positions::onResetResponse(const std::vector<PendingPartition>& requested,
+                                Result<protocol::ListOffsetsResponse> response) {
   const TimePoint now = clock_.now();
   bool refresh = !response;
   {
@@ -238,15 +239,15 @@ void Positions::resetFound(const std::vector<Pending>& requested, Result<protoco
       retryLater(requested, response.error(), now);
     } else {
       const FoundOffsets found = foundOffsets(*response);
-      for (const Pending& one : requested) {
-        const auto at = found.find(one.partition);
+      for (const PendingPartition& pending : requested) {
+        const auto at = found.find(pending.partition);
         const FoundOffset result = at == found.end() ? FoundOffset{.error = ErrorCode::UnknownTopicOrPartition,
                                                                    .offset = -1,
                                                                    .timestamp = -1,
                                                                    .leaderEpoch = {}}
                                                      : at->second;
         refresh = refresh || result.error != ErrorCode::None;
-        applyReset(one, result, now);
+        applyReset(pending, result, now);
       }
     }
     shared_.notify();
@@ -255,7 +256,7 @@ void Positions::resetFound(const std::vector<Pending>& requested, Result<protoco
   changed_();
 }
 
-void Positions::applyReset(const Pending& pending, const FoundOffset& found, TimePoint now) {
+void Positions::applyReset(const PendingPartition& pending, const FoundOffset& found, TimePoint now) {
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitReset) return;
@@ -335,11 +336,11 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
   options.timeout = settings_.requestTimeout;
   for (auto& [node, request] : requests) {
     request.replicaId = -1;
-    const auto requested = std::make_shared<std::vector<Pending>>(std::move(pending[node]));
+    const auto requested = std::make_shared<std::vector<PendingPartition>>(std::move(pending[node]));
     network_.send<protocol::OffsetForLeaderEpochRequest>(
         node, client::Channel::General, std::move(request), options,
         lifetime_.guard([this, requested](Result<protocol::OffsetForLeaderEpochResponse> response) {
-          validated(*requested, std::move(response));
+          onValidationResponse(*requested, std::move(response));
         }));
   }
 }
@@ -389,15 +390,15 @@ void Positions::dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch
     applyReset({partition, state.incarnation}, {.offset = *end}, clock_.now());
 }
 
-void Positions::validated(const std::vector<Pending>& requested,
-                          Result<protocol::OffsetForLeaderEpochResponse> response) {
+void Positions::onValidationResponse(const std::vector<PendingPartition>& requested,
+                                     Result<protocol::OffsetForLeaderEpochResponse> response) {
   const TimePoint now = clock_.now();
   bool refresh = false;
   {
     const MutexLock lock(shared_.mutex);
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion) {
-      for (const Pending& one : requested) {
-        PartitionState* state = shared_.subscriptions.partitions().edit(one.partition, one.incarnation);
+      for (const PendingPartition& pending : requested) {
+        PartitionState* state = shared_.subscriptions.partitions().edit(pending.partition, pending.incarnation);
         if (state != nullptr && state->phase == Phase::AwaitValidation) shared_.subscriptions.validated(*state);
       }
     } else if (!response) {
@@ -409,19 +410,19 @@ void Positions::validated(const std::vector<Pending>& requested,
       for (const auto& topic : response->topics) {
         for (const auto& end : topic.partitions) ends[{topic.topic, end.partition}] = end;
       }
-      for (const Pending& one : requested) {
-        const auto end = ends.find(one.partition);
+      for (const PendingPartition& pending : requested) {
+        const auto end = ends.find(pending.partition);
         if (end == ends.end() || end->second.errorCode != ErrorCode::None) {
-          retryLater({one}, end == ends.end() ? ErrorCode::UnknownTopicOrPartition : end->second.errorCode, now);
+          retryLater({pending}, end == ends.end() ? ErrorCode::UnknownTopicOrPartition : end->second.errorCode, now);
           refresh = true;
           if (end != ends.end() &&
               !client::isRetriableFailure(protocol::ApiKey::OffsetForLeaderEpoch, end->second.errorCode)) {
-            shared_.raise({client::partitionError(end->second.errorCode, "checking the position of", one.partition),
-                           one.partition, one.incarnation});
+            shared_.raise({client::partitionError(end->second.errorCode, "checking the position of", pending.partition),
+                           pending.partition, pending.incarnation});
           }
           continue;
         }
-        applyValidation(one, end->second);
+        applyValidation(pending, end->second);
       }
     }
     shared_.notify();
@@ -430,7 +431,7 @@ void Positions::validated(const std::vector<Pending>& requested,
   changed_();
 }
 
-void Positions::applyValidation(const Pending& pending,
+void Positions::applyValidation(const PendingPartition& pending,
                                 const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end) {
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);

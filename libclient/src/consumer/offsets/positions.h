@@ -49,12 +49,12 @@ class Positions {
   void noteEpochs(const OffsetMap& committed);
 
  private:
-  struct Pending {
+  struct PendingPartition {
     TopicPartition partition = {};
     std::uint64_t incarnation = 0;
     std::int32_t offsetEpoch = -1;
   };
-  using PendingByNode = std::map<client::NodeId, std::vector<Pending>>;
+  using PendingByNode = std::map<client::NodeId, std::vector<PendingPartition>>;
 
   /// Queues an error for the next poll(), and suspends the partition. A seek before then cancels the error.
   void raise(PartitionState& state, Error error) KLAMM_REQUIRES(shared_.mutex);
@@ -62,20 +62,22 @@ class Positions {
   void noteMetadata(PartitionState& state, const client::ClusterSnapshot& cluster) KLAMM_REQUIRES(shared_.mutex);
   void startWithoutCommit(PartitionState& state) KLAMM_REQUIRES(shared_.mutex);
   void lookUpCommitted(TimePoint now);
-  void committedFound(const std::vector<Pending>& requested, Result<OffsetMap> offsets);
+  void onCommittedOffsets(const std::vector<PendingPartition>& requested, Result<OffsetMap> offsets);
   void reset(const client::ClusterSnapshot& cluster, TimePoint now);
-  void resetFound(const std::vector<Pending>& requested, Result<protocol::ListOffsetsResponse> response);
-  void applyReset(const Pending& pending, const FoundOffset& found, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
+  void onResetResponse(const std::vector<PendingPartition>& requested, Result<protocol::ListOffsetsResponse> response);
+  void applyReset(const PendingPartition& pending, const FoundOffset& found, TimePoint now)
+      KLAMM_REQUIRES(shared_.mutex);
   void validate(const client::ClusterSnapshot& cluster, TimePoint now);
   /// Sets or clears the partition's awaited epoch.
   void checkEpoch(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now)
       KLAMM_REQUIRES(shared_.mutex);
   void dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch) KLAMM_REQUIRES(shared_.mutex);
-  void validated(const std::vector<Pending>& requested, Result<protocol::OffsetForLeaderEpochResponse> response);
-  void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end)
-      KLAMM_REQUIRES(shared_.mutex);
+  void onValidationResponse(const std::vector<PendingPartition>& requested,
+                            Result<protocol::OffsetForLeaderEpochResponse> response);
+  void applyValidation(const PendingPartition& pending,
+                       const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end) KLAMM_REQUIRES(shared_.mutex);
   /// Logs the cause, unless there is none.
-  void retryLater(const std::vector<Pending>& requested, const Error& cause, TimePoint now)
+  void retryLater(const std::vector<PendingPartition>& requested, const Error& cause, TimePoint now)
       KLAMM_REQUIRES(shared_.mutex);
   void logReset(const PartitionState& state, std::int64_t offset) const;
   [[nodiscard]] bool canValidate(client::NodeId node) const;

@@ -130,10 +130,10 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
 void TopicChecks::send(const std::shared_ptr<Check>& check) {
   network_.send<protocol::FetchRequest>(
       check->leader, client::Channel::General, std::move(check->request), {.timeout = settings_.requestTimeout},
-      lifetime_.guard([this, check](Result<protocol::FetchResponse> response) { checked(*check, response); }));
+      lifetime_.guard([this, check](Result<protocol::FetchResponse> response) { onResponse(*check, response); }));
 }
 
-void TopicChecks::checked(const Check& check, const Result<protocol::FetchResponse>& response) {
+void TopicChecks::onResponse(const Check& check, const Result<protocol::FetchResponse>& response) {
   --inFlight_[check.leader];
   KLAMM_CHECK(inFlight_[check.leader] >= 0);
   bool hasFailed = false;

@@ -53,7 +53,7 @@ class TopicChecks {
                             const client::ClusterSnapshot& cluster);
   void startAgain(SubscriptionState& subscriptions, PartitionState& state, std::string_view reason);
   void send(const std::shared_ptr<Check>& check);
-  void checked(const Check& check, const Result<protocol::FetchResponse>& response);
+  void onResponse(const Check& check, const Result<protocol::FetchResponse>& response);
 
   Settings settings_;
   ConsumerShared& shared_;

@@ -49,7 +49,7 @@ AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, st
       lockTimeout_(acquisition_->lockTimeout),
       checkCrcs_(checkCrcs),
       batches_(std::move(batches)),
-      ranges_(disjointRanges(std::move(ranges))) {}
+      unopenedRanges_(disjointRanges(std::move(ranges))) {}
 
 // ---- batches --------------------------------------------------------------------------------------------------------
 
@@ -93,7 +93,7 @@ std::size_t AcquiredPartition::openBatch() {
                AcknowledgeType::Release);
     return 0;
   }
-  if (header.isControl() || header.lastOffset() < ranges_.back().firstOffset) {
+  if (header.isControl() || header.lastOffset() < unopenedRanges_.back().firstOffset) {
     skipTo(header.lastOffset() + 1, kGap);
     return 0;
   }
@@ -116,7 +116,7 @@ std::size_t AcquiredPartition::openMessages() {
 }
 
 std::size_t AcquiredPartition::addEntries(const record::BatchHeader& header, record::RecordReader records) {
-  const record::RecordReader::Run passed = records.pass(ranges_.back().firstOffset, SIZE_MAX);
+  const record::RecordReader::Run passed = records.pass(unopenedRanges_.back().firstOffset, SIZE_MAX);
   const detail::RecordRun run = runOf(header, passed);
   const auto batch = static_cast<std::uint32_t>(opened_.size());
   const auto& bytes = records.bytes().owner();
@@ -128,9 +128,9 @@ std::size_t AcquiredPartition::addEntries(const record::BatchHeader& header, rec
   const std::byte* at = run.first;
   for (std::int32_t i = 0; i < run.count; ++i) {
     const detail::RawRecord raw = detail::decodeRecord(run, at);
-    if (!ranges_.empty() && ranges_.back().firstOffset < raw.offset) skipTo(raw.offset, kGap);
-    if (ranges_.empty()) break;
-    if (Range& range = ranges_.back(); range.firstOffset == raw.offset) {
+    if (!unopenedRanges_.empty() && unopenedRanges_.back().firstOffset < raw.offset) skipTo(raw.offset, kGap);
+    if (unopenedRanges_.empty()) break;
+    if (Range& range = unopenedRanges_.back(); range.firstOffset == raw.offset) {
       KLAMM_CHECK(entries_.empty() || entries_.back().offset < raw.offset);  // find() relies on it
       entries_.push_back({.offset = raw.offset,
                           .at = at,
@@ -141,24 +141,25 @@ std::size_t AcquiredPartition::addEntries(const record::BatchHeader& header, rec
                           .outcome = kGap});
       ++counts_[static_cast<std::size_t>(State::Unread)];
       ++range.firstOffset;
-      if (range.firstOffset > range.lastOffset) ranges_.pop_back();
+      if (range.firstOffset > range.lastOffset) unopenedRanges_.pop_back();
     }
     at = raw.end;
   }
   if (const Status read = records.status())
     skipTo(header.lastOffset() + 1, kGap);  // so that open() stops before a batch that fetch.max.bytes has cut off
-  else if (!ranges_.empty())
+  else if (!unopenedRanges_.empty())
     noteDamage(read.error(), AcknowledgeType::Release);
   return records.bytes().size();
 }
 
 void AcquiredPartition::skipTo(std::int64_t end, AcknowledgeType outcome) {
-  while (!ranges_.empty() && ranges_.back().firstOffset < end) {
-    Range& range = ranges_.back();
+  while (!unopenedRanges_.empty() && unopenedRanges_.back().firstOffset < end) {
+    Range& range = unopenedRanges_.back();
     const std::int64_t last = std::min(range.lastOffset, end - 1);
-    appendOutcome(recordless_, {.first = range.firstOffset, .last = last, .type = outcome, .hasRecords = false});
+    appendOutcome(outcomesWithoutRecords_,
+                  {.first = range.firstOffset, .last = last, .type = outcome, .hasRecords = false});
     range.firstOffset = end;
-    if (range.lastOffset < end) ranges_.pop_back();
+    if (range.lastOffset < end) unopenedRanges_.pop_back();
   }
 }
 
@@ -166,11 +167,11 @@ void AcquiredPartition::skipTo(std::int64_t end, AcknowledgeType outcome) {
 void AcquiredPartition::noteDamage(const Error& error, AcknowledgeType outcome) {
   const Buffer& rest = batches_.rest();
   const std::int64_t end = rest.size() < sizeof(std::int64_t) ? INT64_MAX : loadBigEndian<std::int64_t>(rest.data());
-  if (end <= ranges_.back().firstOffset) return;  // it has none of this member's records
-  damage_ =
-      Error(error.code(), fmt::format("reading {} at offset {}: {}; the batch's records are {}",
-                                      acquisition_->name.toString(), ranges_.back().firstOffset, client::causeOf(error),
-                                      outcome == AcknowledgeType::Reject ? "rejected" : "released"));
+  if (end <= unopenedRanges_.back().firstOffset) return;  // it has none of this member's records
+  damage_ = Error(error.code(),
+                  fmt::format("reading {} at offset {}: {}; the batch's records are {}", acquisition_->name.toString(),
+                              unopenedRanges_.back().firstOffset, client::causeOf(error),
+                              outcome == AcknowledgeType::Reject ? "rejected" : "released"));
   damageEnd_ = end;
   damageOutcome_ = outcome;
 }
@@ -224,7 +225,7 @@ std::size_t AcquiredPartition::deliver(State state, std::size_t records) noexcep
   std::size_t bytes = 0;
   for (auto entry = entries_.begin(); entry != entries_.end() && records > 0; ++entry) {
     if (entry->state != state) continue;
-    move(*entry, State::Delivered);
+    setState(*entry, State::Delivered);
     bytes += entry->size;
     --records;
   }
@@ -235,25 +236,25 @@ std::size_t AcquiredPartition::deliver(State state, std::size_t records) noexcep
 void AcquiredPartition::releaseFirst(State state) noexcept {
   const auto first = std::ranges::find(entries_, state, &Entry::state);
   KLAMM_CHECK(first != entries_.end());
-  if (first != entries_.end()) decide(static_cast<std::size_t>(first - entries_.begin()), AcknowledgeType::Release);
+  if (first != entries_.end()) setOutcome(static_cast<std::size_t>(first - entries_.begin()), AcknowledgeType::Release);
 }
 
 void AcquiredPartition::returnDelivered() noexcept {
   for (Entry& entry : entries_) {
-    if (entry.state == State::Delivered) move(entry, State::Returning);
+    if (entry.state == State::Delivered) setState(entry, State::Returning);
   }
 }
 
 // ---- outcomes -------------------------------------------------------------------------------------------------------
 
-void AcquiredPartition::move(Entry& entry, State to) noexcept {
+void AcquiredPartition::setState(Entry& entry, State to) noexcept {
   --counts_[static_cast<std::size_t>(entry.state)];
   ++counts_[static_cast<std::size_t>(to)];
   kStates.move(entry.state, to);
 }
 
-void AcquiredPartition::decide(std::size_t at, AcknowledgeType outcome) noexcept {
-  move(entries_[at], State::Decided);
+void AcquiredPartition::setOutcome(std::size_t at, AcknowledgeType outcome) noexcept {
+  setState(entries_[at], State::Decided);
   entries_[at].outcome = outcome;
   firstDecided_ = std::min(firstDecided_, at);
 }
@@ -270,18 +271,18 @@ bool AcquiredPartition::acknowledge(std::int64_t offset, AcknowledgeType type) n
   if (at == entries_.size() || entries_[at].offset != offset) return false;
   const State state = entries_[at].state;
   if (state != State::Delivered && state != State::Decided) return false;
-  if (state == State::Delivered || type != AcknowledgeType::Renew) decide(at, type);
+  if (state == State::Delivered || type != AcknowledgeType::Renew) setOutcome(at, type);
   return true;
 }
 
 void AcquiredPartition::acceptDelivered() noexcept {
   for (std::size_t at = 0; count(State::Delivered) > 0; ++at) {
-    if (entries_[at].state == State::Delivered) decide(at, AcknowledgeType::Accept);
+    if (entries_[at].state == State::Delivered) setOutcome(at, AcknowledgeType::Accept);
   }
 }
 
 void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out) {
-  std::vector<OutcomeRange> ranges = recordless_;
+  std::vector<OutcomeRange> ranges = outcomesWithoutRecords_;
   std::size_t left = count(State::Decided);
   for (std::size_t at = firstDecided_; at < entries_.size() && left > 0; ++at) {
     const Entry& entry = entries_[at];
@@ -294,11 +295,11 @@ void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out)
   std::ranges::sort(ranges, {}, &OutcomeRange::first);
   out.push_back({.acquisition = acquisition_, .ranges = std::move(ranges)});
   // Nothing can throw from here on.
-  recordless_.clear();
+  outcomesWithoutRecords_.clear();
   for (std::size_t at = firstDecided_; at < entries_.size() && count(State::Decided) > 0; ++at) {
     Entry& entry = entries_[at];
     if (entry.state == State::Decided)
-      move(entry, entry.outcome == AcknowledgeType::Renew ? State::Renewing : State::Done);
+      setState(entry, entry.outcome == AcknowledgeType::Renew ? State::Renewing : State::Done);
   }
   firstDecided_ = SIZE_MAX;
 }
@@ -308,7 +309,7 @@ void AcquiredPartition::onResult(const Acknowledgements& result) noexcept {
     if (range.type != AcknowledgeType::Renew) continue;
     if (result.lockTimeout) lockTimeout_ = result.lockTimeout;
     for (std::size_t at = find(range.first); at < entries_.size() && entries_[at].offset <= range.last; ++at)
-      move(entries_[at], result.error ? State::Done : State::Returning);
+      setState(entries_[at], result.error ? State::Done : State::Returning);
   }
 }
 

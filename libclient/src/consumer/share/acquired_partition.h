@@ -52,9 +52,11 @@ class AcquiredPartition {
   [[nodiscard]] std::optional<Millis> lockTimeout() const noexcept { return lockTimeout_; }
   [[nodiscard]] std::size_t count(State state) const noexcept { return counts_[static_cast<std::size_t>(state)]; }
   /// Returns true if records, batches or a damaged batch are left for poll().
-  [[nodiscard]] bool hasUnread() const noexcept { return count(State::Unread) > 0 || !ranges_.empty() || damage_; }
+  [[nodiscard]] bool hasUnread() const noexcept {
+    return count(State::Unread) > 0 || !unopenedRanges_.empty() || damage_;
+  }
   [[nodiscard]] bool isFinished() const noexcept {
-    return count(State::Done) == entries_.size() && !hasUnread() && recordless_.empty();
+    return count(State::Done) == entries_.size() && !hasUnread() && outcomesWithoutRecords_.empty();
   }
 
   /// Opens batches until `records` are Unread, `maxBytes` are open or one is damaged. Returns the bytes that it opened.
@@ -97,7 +99,9 @@ class AcquiredPartition {
     std::shared_ptr<const RecordMemory> owner;
   };
 
-  [[nodiscard]] bool canOpen() const noexcept { return !ranges_.empty() && !batches_.rest().empty() && !damage_; }
+  [[nodiscard]] bool canOpen() const noexcept {
+    return !unopenedRanges_.empty() && !batches_.rest().empty() && !damage_;
+  }
   // These three return the decompressed size of the batch.
   [[nodiscard]] std::size_t openBatch();
   /// Opens a batch in one of the old message formats.
@@ -112,14 +116,15 @@ class AcquiredPartition {
   void noteDamage(const Error& error, AcknowledgeType outcome);
   /// Returns the index of the first entry at or after an offset.
   [[nodiscard]] std::size_t find(std::int64_t offset) const noexcept;
-  void move(Entry& entry, State to) noexcept;
-  void decide(std::size_t at, AcknowledgeType outcome) noexcept;
+  void setState(Entry& entry, State to) noexcept;
+  void setOutcome(std::size_t at, AcknowledgeType outcome) noexcept;
 
   std::shared_ptr<const Acquisition> acquisition_;
   std::optional<Millis> lockTimeout_;
   bool checkCrcs_;
   record::BatchReader batches_;
-  std::vector<Range> ranges_;  ///< the acquired offsets that open() has not reached; the lowest range is the last
+  std::vector<Range>
+      unopenedRanges_;  ///< the acquired offsets that open() has not reached; the lowest range is the last
   Error damage_;
   std::int64_t damageEnd_ = 0;
   AcknowledgeType damageOutcome_ = AcknowledgeType::Release;
@@ -127,8 +132,8 @@ class AcquiredPartition {
   std::vector<OpenBatch> opened_;
   std::vector<Entry> entries_;  ///< ascending
   std::array<std::size_t, 6> counts_ = {};
-  std::size_t firstDecided_ = SIZE_MAX;   ///< spares a commit after each record a scan of all records
-  std::vector<OutcomeRange> recordless_;  ///< gaps and damaged batches
+  std::size_t firstDecided_ = SIZE_MAX;               ///< spares a commit after each record a scan of all records
+  std::vector<OutcomeRange> outcomesWithoutRecords_;  ///< gaps and damaged batches
 };
 
 }  // namespace klamm::consumer

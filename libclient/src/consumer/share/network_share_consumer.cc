@@ -366,11 +366,11 @@ void NetworkShareConsumer::takeResults() {
       shared_.finished.pop_front();
     }
     held_.onResult(result);
-    if (callback_) report(result);
+    if (callback_) invokeCallback(result);
   }
 }
 
-void NetworkShareConsumer::report(const Acknowledgements& result) {
+void NetworkShareConsumer::invokeCallback(const Acknowledgements& result) {
   AcknowledgedOffsets all;
   std::vector<std::int64_t>& offsets = all[result.acquisition->name];
   offsets.reserve(std::min(result.size(), kMaxReportedOffsets));

@@ -63,7 +63,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   [[nodiscard]] Error takeError();
   /// Applies the results of acknowledgements, and passes them to the callback.
   void takeResults();
-  void report(const Acknowledgements& result);
+  void invokeCallback(const Acknowledgements& result);
   /// Accepts the last poll's records in implicit mode, unless the application never saw them.
   void finishLastPoll() noexcept;
   void prepareCommit();

@@ -75,15 +75,15 @@ void ShareConsumerDriver::armTimer() {
 }
 
 void ShareConsumerDriver::step(TimePoint now) {
-  takeRequests();
+  takeApplicationRequests();
   if (!leaveBy_) runMembership(now);
-  if (needsRouting_ || routedAssignment_ != membership_.assignmentVersion()) route(now);
+  if (needsRouting_ || routedAssignment_ != membership_.assignmentVersion()) routePartitions(now);
   runSessions(now);
   finishCommits(now);
   if (leaveBy_) runClose(*leaveBy_, now);
 }
 
-void ShareConsumerDriver::takeRequests() {
+void ShareConsumerDriver::takeApplicationRequests() {
   std::optional<std::set<std::string>> topics;
   std::vector<Acknowledgements> outgoing;
   {
@@ -138,7 +138,7 @@ void ShareConsumerDriver::runMembership(TimePoint now) {
           "max.poll.records",
           group_, settings_.maxPollInterval.count());
       membership_.leave();
-      awaitPoll();
+      rejoinAtNextPoll();
     }
   }
   if (const TimePoint due = membership_.dueAt(); due > now) {
@@ -176,10 +176,10 @@ void ShareConsumerDriver::perform(ShareMembership::Actions actions) {
   if (actions.loss) client_.log().warn("lost the membership of {}: {}; joining again", group_, actions.loss.message());
   if (!actions.report) return;
   shared_.raise(std::move(actions.report));
-  if (!membership_.isActive()) awaitPoll();
+  if (!membership_.isActive()) rejoinAtNextPoll();
 }
 
-void ShareConsumerDriver::awaitPoll() {
+void ShareConsumerDriver::rejoinAtNextPoll() {
   const MutexLock lock(shared_.mutex);
   shared_.needsJoin = true;
   shared_.notify();
@@ -205,7 +205,7 @@ bool ShareConsumerDriver::isAnyTopicDenied(const client::ClusterSnapshot& cluste
   });
 }
 
-void ShareConsumerDriver::route(TimePoint now) {
+void ShareConsumerDriver::routePartitions(TimePoint now) {
   const client::Snapshot cluster = client_.metadata().snapshot();
   std::map<client::NodeId, SharePartitions> byLeader;
   std::string names;
@@ -264,7 +264,7 @@ client::NodeId ShareConsumerDriver::acquiringNode(TimePoint now) const {
   client::NodeId afterLast = -1;
   for (const auto& [node, session] : sessions_) {
     if (session.isAcquiring()) return node;
-    if (session.isBusy() || session.assigned().empty() || session.retryAt() > now) continue;
+    if (session.hasRequestInFlight() || session.assigned().empty() || session.retryAt() > now) continue;
     if (first < 0) first = node;
     if (afterLast < 0 && node > lastAcquiring_) afterLast = node;
   }
@@ -273,15 +273,15 @@ client::NodeId ShareConsumerDriver::acquiringNode(TimePoint now) const {
 
 void ShareConsumerDriver::runSessions(TimePoint now) {
   using Goal = ShareSession::Goal;
-  const bool takesTurns = settings_.acquireMode == AcquireMode::RecordLimit;
-  const client::NodeId only = takesTurns ? acquiringNode(now) : -1;
+  const bool usesOneBrokerAtATime = settings_.acquireMode == AcquireMode::RecordLimit;
+  const client::NodeId acquiring = usesOneBrokerAtATime ? acquiringNode(now) : -1;
   for (auto& [node, session] : sessions_) {
     Goal goal = Goal::Nothing;
     // Closing releases a session's records, but an application that wants records holds none.
     if (leaveBy_ || (wantsRecords_ && session.assigned().empty()))
       goal = Goal::Close;
     else if (wantsRecords_)
-      goal = !takesTurns || node == only ? Goal::Records : Goal::Partitions;
+      goal = !usesOneBrokerAtATime || node == acquiring ? Goal::Records : Goal::Partitions;
     ShareSession::Request request = session.next(goal, now);
     if (session.isAcquiring()) lastAcquiring_ = node;
     if (auto* fetch = std::get_if<protocol::ShareFetchRequest>(&request)) send(node, std::move(*fetch));
@@ -379,7 +379,7 @@ void ShareConsumerDriver::enqueue(std::vector<Acknowledgements> outgoing) {
   publish(results);
 }
 
-void ShareConsumerDriver::explain(Acknowledgements& failed) const {
+void ShareConsumerDriver::rewriteError(Acknowledgements& failed) const {
   const Acquisition& from = *failed.acquisition;
   if (failed.error.code() == ErrorCode::ShareSessionNotFound) {  // Java has these two codes for it
     const client::Snapshot cluster = client_.metadata().snapshot();
@@ -397,7 +397,7 @@ void ShareConsumerDriver::explain(Acknowledgements& failed) const {
 void ShareConsumerDriver::complete(Acknowledgements& result, TimePoint now) {
   const TopicPartition& name = result.acquisition->name;
   if (result.error) {
-    explain(result);
+    rewriteError(result);
     acknowledgeLog_.fail(name, result.error, now, {.node = result.acquisition->node});
     result.error = client::partitionError(result.error, "acknowledging records of", name);
   } else {

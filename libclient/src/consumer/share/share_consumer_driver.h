@@ -38,7 +38,7 @@ class ShareConsumerDriver {
  private:
   void step(TimePoint now);
   void armTimer();
-  void takeRequests();
+  void takeApplicationRequests();
   void enqueue(std::vector<Acknowledgements> outgoing);
   void runAgainBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
   void runClose(TimePoint leaveBy, TimePoint now);
@@ -46,10 +46,10 @@ class ShareConsumerDriver {
   void runMembership(TimePoint now);
   void sendHeartbeat(client::NodeId node, TimePoint now);
   void perform(ShareMembership::Actions actions);
-  void awaitPoll();
+  void rejoinAtNextPoll();
   void clusterChanged(const client::ClusterSnapshot& cluster);
   /// Gives each session the assigned partitions that its broker leads.
-  void route(TimePoint now);
+  void routePartitions(TimePoint now);
 
   void assignSessions(std::map<client::NodeId, SharePartitions> byLeader);
   [[nodiscard]] bool isAnyTopicDenied(const client::ClusterSnapshot& cluster) const;
@@ -67,7 +67,7 @@ class ShareConsumerDriver {
   void publish(ShareResults& results, bool endsFetch = false);
   /// Logs a result, and passes it to the commit that waits for it.
   void complete(Acknowledgements& result, TimePoint now);
-  void explain(Acknowledgements& failed) const;
+  void rewriteError(Acknowledgements& failed) const;
   void finishCommits(TimePoint now);
 
   const ShareSettings& settings_;

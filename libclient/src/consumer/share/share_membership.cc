@@ -61,10 +61,10 @@ ShareMembership::Heartbeat ShareMembership::heartbeat(TimePoint now) {
 ShareMembership::Actions ShareMembership::onResponse(const PendingResponse::Ticket& ticket,
                                                      const Result<Request::Response>& response, TimePoint now) {
   if (!pending_.end(ticket)) return {};
-  if (!response) return onRefusal(response.error(), now);
+  if (!response) return onHeartbeatError(response.error(), now);
   if (response->errorCode != ErrorCode::None)
-    return onRefusal({response->errorCode, response->errorMessage.value_or("")}, now);
-  if (response->memberEpoch <= 0) return onRefusal(ErrorCode::FencedMemberEpoch, now);
+    return onHeartbeatError({response->errorCode, response->errorMessage.value_or("")}, now);
+  if (response->memberEpoch <= 0) return onHeartbeatError(ErrorCode::FencedMemberEpoch, now);
   if (isActive()) accept(*response, now);
   return {};
 }
@@ -86,7 +86,7 @@ void ShareMembership::accept(const Request::Response& response, TimePoint now) {
   nextHeartbeat_ = now + std::max(interval, kShortestShareHeartbeat);
 }
 
-ShareMembership::Actions ShareMembership::onRefusal(const Error& error, TimePoint now) {
+ShareMembership::Actions ShareMembership::onHeartbeatError(const Error& error, TimePoint now) {
   Actions actions = onFailure(error, now);
   // As in Java, a member that may not read a topic stays, because the application may change its topics.
   if (actions.report && error.code() != ErrorCode::TopicAuthorizationFailed && !needsReport(error)) leave();

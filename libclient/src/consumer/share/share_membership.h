@@ -55,7 +55,7 @@ class ShareMembership {
 
  private:
   /// Handles a failed heartbeat. Unlike a failed coordinator lookup, it can end the membership.
-  [[nodiscard]] Actions onRefusal(const Error& error, TimePoint now);
+  [[nodiscard]] Actions onHeartbeatError(const Error& error, TimePoint now);
   void accept(const Request::Response& response, TimePoint now);
   void assign(std::set<SharePartitionId> partitions);
 

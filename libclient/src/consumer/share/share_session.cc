@@ -50,12 +50,12 @@ void addBatches(std::vector<OutcomeRange>& ranges, Partition& partition) {
 void ShareSession::assign(SharePartitions partitions, std::int32_t maxRecords) {
   maxRecords_ = maxRecords;
   assigned_ = std::move(partitions);
-  isInSync_ = assigned_ == inSession_;
+  matchesAssignment_ = assigned_ == inSession_;
 }
 
 void ShareSession::enqueue(Acknowledgements acknowledgements, ShareResults& out) {
-  KLAMM_CHECK(acknowledgements.acquisition->node == node_ && acknowledgements.acquisition->session <= number_);
-  if (acknowledgements.acquisition->session == number_) {
+  KLAMM_CHECK(acknowledgements.acquisition->node == node_ && acknowledgements.acquisition->session <= sessionNumber_);
+  if (acknowledgements.acquisition->session == sessionNumber_) {
     queued_.push_back(std::move(acknowledgements));
   } else {
     acknowledgements.error = ErrorCode::ShareSessionNotFound;
@@ -64,10 +64,10 @@ void ShareSession::enqueue(Acknowledgements acknowledgements, ShareResults& out)
 }
 
 void ShareSession::end(const Error& error, ShareResults& out) {
-  ++number_;
+  ++sessionNumber_;
   epoch_ = 0;
   inSession_.clear();
-  isInSync_ = assigned_.empty();
+  matchesAssignment_ = assigned_.empty();
   for (auto& [id, acknowledgements] : sent_) acknowledgements.error = error;
   finishSent(out);
   for (Acknowledgements& acknowledgements : std::exchange(queued_, {})) enqueue(std::move(acknowledgements), out);
@@ -76,14 +76,14 @@ void ShareSession::end(const Error& error, ShareResults& out) {
 // ---- requests -------------------------------------------------------------------------------------------------------
 
 ShareSession::Request ShareSession::next(Goal goal, TimePoint now) {
-  if (isBusy_ || (!queued_.empty() && now < acknowledgeAt_)) return {};
-  const bool needsFetch = goal == Goal::Records || (goal == Goal::Partitions && !isInSync_);
+  if (hasRequestInFlight_ || (!queued_.empty() && now < acknowledgeRetryAt_)) return {};
+  const bool needsFetch = goal == Goal::Records || (goal == Goal::Partitions && !matchesAssignment_);
   // A ShareFetch adds each partition that it names to the session, and cannot both renew and acquire.
   const auto joinsFetch = [this](const Acknowledgements& queued) {
     return queued.mayJoinFetch && !queued.isRetry && !queued.renews() && assigned_.contains(queued.acquisition->id);
   };
-  if (needsFetch && now >= fetchAt_ && std::ranges::all_of(queued_, joinsFetch)) return fetch(goal);
-  if (!queued_.empty() || (goal == Goal::Close && epoch_ > 0)) return acknowledge(goal);
+  if (needsFetch && now >= fetchRetryAt_ && std::ranges::all_of(queued_, joinsFetch)) return makeFetchRequest(goal);
+  if (!queued_.empty() || (goal == Goal::Close && epoch_ > 0)) return makeAcknowledgeRequest(goal);
   return {};
 }
 
@@ -104,8 +104,8 @@ void ShareSession::takeQueued() {
 }
 
 template <class Message>
-Message ShareSession::begin(const std::vector<SharePartitionId>& added) {
-  KLAMM_CHECK(!isBusy_ && sent_.empty());
+Message ShareSession::startRequest(const std::vector<SharePartitionId>& added) {
+  KLAMM_CHECK(!hasRequestInFlight_ && sent_.empty());
   takeQueued();
   Message request{.groupId = settings_.groupId, .memberId = memberId_, .shareSessionEpoch = epoch_};
   std::map<SharePartitionId, std::vector<OutcomeRange>> outcomes;
@@ -120,14 +120,14 @@ Message ShareSession::begin(const std::vector<SharePartitionId>& added) {
     partitions.push_back({.partitionIndex = id.partition});
     addBatches(ranges, partitions.back());
   }
-  isBusy_ = true;
+  hasRequestInFlight_ = true;
   return request;
 }
 
-protocol::ShareFetchRequest ShareSession::fetch(Goal goal) {
+protocol::ShareFetchRequest ShareSession::makeFetchRequest(Goal goal) {
   std::vector<SharePartitionId> added;
   std::vector<protocol::ShareFetchRequest::ForgottenTopic> forgotten;
-  if (!isInSync_) {
+  if (!matchesAssignment_) {
     for (const auto& [id, name] : assigned_) {
       if (!inSession_.contains(id)) added.push_back(id);
     }
@@ -135,15 +135,15 @@ protocol::ShareFetchRequest ShareSession::fetch(Goal goal) {
       if (!assigned_.contains(id)) shareTopicIn(forgotten, id.topic).partitions.push_back(id.partition);
     }
     inSession_ = assigned_;
-    isInSync_ = true;
+    matchesAssignment_ = true;
   }
-  auto request = begin<protocol::ShareFetchRequest>(added);
+  auto request = startRequest<protocol::ShareFetchRequest>(added);
   KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
   request.shareAcquireMode =
       settings_.acquireMode == AcquireMode::BatchOptimized ? kBatchOptimizedMode : kRecordLimitMode;
   request.maxBytes = 0;
-  sentFor_ = goal;
+  inFlightGoal_ = goal;
   if (goal != Goal::Records) return request;
   request.maxWaitMs = static_cast<std::int32_t>(settings_.fetchMaxWait.count());
   request.minBytes = settings_.fetchMinBytes;
@@ -154,27 +154,27 @@ protocol::ShareFetchRequest ShareSession::fetch(Goal goal) {
   return request;
 }
 
-protocol::ShareAcknowledgeRequest ShareSession::acknowledge(Goal goal) {
+protocol::ShareAcknowledgeRequest ShareSession::makeAcknowledgeRequest(Goal goal) {
   // The closing request cannot be repeated, so it carries no acknowledgements.
-  sentFor_ = queued_.empty() ? goal : Goal::Nothing;
-  auto request = begin<protocol::ShareAcknowledgeRequest>({});
-  if (sentFor_ == Goal::Close) request.shareSessionEpoch = kClosingShareEpoch;
+  inFlightGoal_ = queued_.empty() ? goal : Goal::Nothing;
+  auto request = startRequest<protocol::ShareAcknowledgeRequest>({});
+  if (inFlightGoal_ == Goal::Close) request.shareSessionEpoch = kClosingShareEpoch;
   return request;
 }
 
 // ---- responses ------------------------------------------------------------------------------------------------------
 
 template <class Response>
-Error ShareSession::advance(const Result<Response>& response, ShareResults& out) {
-  KLAMM_CHECK(isBusy_);
-  isBusy_ = false;
+Error ShareSession::finishRequest(const Result<Response>& response, ShareResults& out) {
+  KLAMM_CHECK(hasRequestInFlight_);
+  hasRequestInFlight_ = false;
   Error error = response ? Error(response->errorCode, response->errorMessage.value_or("")) : response.error();
   const bool isUnsent = !response && error.code() == ErrorCode::UnsupportedVersion;
   const bool isLost = !response && !isUnsent;
   const bool failedToOpen = error && epoch_ == 0;
   if (endsShareSession(error.code()))
     end(ErrorCode::ShareSessionNotFound, out);
-  else if (sentFor_ == Goal::Close || failedToOpen || isLost)
+  else if (inFlightGoal_ == Goal::Close || failedToOpen || isLost)
     end(error, out);
   else if (!isUnsent)
     epoch_ = epoch_ == INT32_MAX ? 1 : epoch_ + 1;
@@ -196,14 +196,14 @@ void ShareSession::finishSent(ShareResults& out) {
 }
 
 void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, TimePoint now, ShareResults& out) {
-  if (const Error error = advance(response, out)) {
+  if (const Error error = finishRequest(response, out)) {
     ++failures_;
-    fetchAt_ = now + settings_.backoff.after(failures_);
+    fetchRetryAt_ = now + settings_.backoff.after(failures_);
   } else {
     failures_ = 0;
     readPartitions(*response, out);
     // The broker responds at once while a partition has an error.
-    if (!out.fetchErrors.empty() && out.acquired.empty()) fetchAt_ = now + settings_.backoff.initial;
+    if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.initial;
   }
   finishSent(out);
 }
@@ -239,7 +239,7 @@ void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetc
     Buffer batches = data.records ? data.records->buffer() : Buffer();
     out.bytes += batches.size();
     Acquisition acquisition{
-        .name = name, .id = id, .node = node_, .session = number_, .lockTimeout = lockTimeoutOf(lockTimeoutMs)};
+        .name = name, .id = id, .node = node_, .session = sessionNumber_, .lockTimeout = lockTimeoutOf(lockTimeoutMs)};
     out.acquired.emplace_back(std::move(acquisition), std::move(batches), std::move(data.acquiredRecords),
                               settings_.checkCrcs);
   }
@@ -247,7 +247,7 @@ void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetc
 
 void ShareSession::onResponse(const Result<protocol::ShareAcknowledgeResponse>& response, TimePoint now,
                               ShareResults& out) {
-  if (const Error error = advance(response, out); !error) {
+  if (const Error error = finishRequest(response, out); !error) {
     for (const auto& topic : response->responses) {
       for (const auto& data : topic.partitions)
         setResult({topic.topicId, data.partitionIndex}, {data.errorCode, data.errorMessage.value_or("")},
@@ -275,7 +275,7 @@ void ShareSession::retryOrFinishSent(TimePoint now, ShareResults& out) {
     return;
   }
   ++failures_;
-  acknowledgeAt_ = retryTime;
+  acknowledgeRetryAt_ = retryTime;
   queued_.insert(queued_.begin(), std::move_iterator(retries.begin()), std::move_iterator(retries.end()));
 }
 

@@ -59,23 +59,23 @@ class ShareSession {
   void end(const Error& error, ShareResults& out);
 
   [[nodiscard]] const SharePartitions& assigned() const noexcept { return assigned_; }
-  [[nodiscard]] bool isClosed() const noexcept { return epoch_ == 0 && !isBusy_; }
-  [[nodiscard]] bool isBusy() const noexcept { return isBusy_; }
-  [[nodiscard]] bool isAcquiring() const noexcept { return isBusy_ && sentFor_ == Goal::Records; }
+  [[nodiscard]] bool isClosed() const noexcept { return epoch_ == 0 && !hasRequestInFlight_; }
+  [[nodiscard]] bool hasRequestInFlight() const noexcept { return hasRequestInFlight_; }
+  [[nodiscard]] bool isAcquiring() const noexcept { return hasRequestInFlight_ && inFlightGoal_ == Goal::Records; }
   /// Returns the end of the backoff that delays the next request. It may be in the past.
-  [[nodiscard]] TimePoint retryAt() const noexcept { return queued_.empty() ? fetchAt_ : acknowledgeAt_; }
+  [[nodiscard]] TimePoint retryAt() const noexcept { return queued_.empty() ? fetchRetryAt_ : acknowledgeRetryAt_; }
 
  private:
-  [[nodiscard]] protocol::ShareFetchRequest fetch(Goal goal);
-  [[nodiscard]] protocol::ShareAcknowledgeRequest acknowledge(Goal goal);
+  [[nodiscard]] protocol::ShareFetchRequest makeFetchRequest(Goal goal);
+  [[nodiscard]] protocol::ShareAcknowledgeRequest makeAcknowledgeRequest(Goal goal);
   /// Starts a request with the oldest acknowledgements and the partitions in `added`.
   template <class Message>
-  [[nodiscard]] Message begin(const std::vector<SharePartitionId>& added);
+  [[nodiscard]] Message startRequest(const std::vector<SharePartitionId>& added);
   /// Moves the acknowledgements for the next request from queued_ to sent_.
   void takeQueued();
   /// Advances or ends the session. Returns the error of the whole request.
   template <class Response>
-  [[nodiscard]] Error advance(const Result<Response>& response, ShareResults& out);
+  [[nodiscard]] Error finishRequest(const Result<Response>& response, ShareResults& out);
   void readPartitions(protocol::ShareFetchResponse& response, ShareResults& out);
   void readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
                      std::int32_t lockTimeoutMs, ShareResults& out);
@@ -91,16 +91,16 @@ class ShareSession {
   std::int32_t maxRecords_ = 0;
   SharePartitions assigned_;
   SharePartitions inSession_;
-  bool isInSync_ = true;      ///< the two are equal
-  std::uint64_t number_ = 0;  ///< of the sessions that have ended
-  std::int32_t epoch_ = 0;    ///< of the next request, or of the one in flight
-  bool isBusy_ = false;
-  Goal sentFor_ = Goal::Nothing;
+  bool matchesAssignment_ = true;    ///< the two are equal
+  std::uint64_t sessionNumber_ = 0;  ///< of the sessions that have ended
+  std::int32_t epoch_ = 0;           ///< of the next request, or of the one in flight
+  bool hasRequestInFlight_ = false;
+  Goal inFlightGoal_ = Goal::Nothing;
   std::deque<Acknowledgements> queued_;
   std::multimap<SharePartitionId, Acknowledgements> sent_;  ///< in the request in flight
   std::uint32_t failures_ = 0;                              ///< in a row
-  TimePoint fetchAt_ = {};                                  ///< the end of a backoff
-  TimePoint acknowledgeAt_ = {};                            ///< the same
+  TimePoint fetchRetryAt_ = {};                             ///< the end of a backoff
+  TimePoint acknowledgeRetryAt_ = {};                       ///< the same
 };
 
 }  // namespace klamm::consumer

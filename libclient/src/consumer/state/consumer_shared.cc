@@ -23,14 +23,14 @@ void addSubjects(ErrorDetails& to, ErrorDetails from) {
 }  // namespace
 
 Error ConsumerShared::takeError() {
-  std::erase_if(errors, [&partitions = subscriptions.partitions()](const RaisedError& one) {
-    return one.partition && partitions.find(*one.partition, one.incarnation) == nullptr;
+  std::erase_if(errors, [&partitions = subscriptions.partitions()](const RaisedError& raised) {
+    return raised.partition && partitions.find(*raised.partition, raised.incarnation) == nullptr;
   });
   if (errors.empty()) return {};
   const Error& oldest = errors.front().error;
   ErrorDetails details = oldest.details();
-  for (const RaisedError& one : errors) {
-    if (isSameProblem(oldest, one.error)) addSubjects(details, one.error.details());
+  for (const RaisedError& raised : errors) {
+    if (isSameProblem(oldest, raised.error)) addSubjects(details, raised.error.details());
   }
   const std::size_t subjects = details.positions.size() + details.topics.size();
   Error error = oldest;
@@ -38,7 +38,7 @@ Error ConsumerShared::takeError() {
     error = Error(oldest.code(), oldest.context() + "; likewise for " + std::to_string(subjects - 1) + " more")
                 .withDetails(std::move(details));
   errors.pop_front();
-  std::erase_if(errors, [&](const RaisedError& one) { return isSameProblem(error, one.error); });
+  std::erase_if(errors, [&](const RaisedError& raised) { return isSameProblem(error, raised.error); });
   return error;
 }
 

@@ -25,32 +25,33 @@ Status strategyError(const std::string& what) {
 Result<Assignors> namedAssignors(const Config& config, const Assignors& own) {
   Assignors assignors;
   for (const std::string& name : config.get(key::partitionAssignmentStrategy, kConsumer)) {
-    const auto given = std::find_if(own.begin(), own.end(), [&](const auto& one) { return one->name() == name; });
+    const auto given =
+        std::find_if(own.begin(), own.end(), [&](const auto& assignor) { return assignor->name() == name; });
     assignors.push_back(given != own.end() ? *given : makeBuiltInAssignor(name));
     if (assignors.back()) continue;
     std::string known = builtInAssignorNames();
-    for (const auto& one : own) known.append(", ").append(one->name());
+    for (const auto& assignor : own) known.append(", ").append(assignor->name());
     KLAMM_TRY(strategyError("names the unknown assignor '" + name + "': use " + known));
   }
-  for (const auto& one : own) {
-    if (std::find(assignors.begin(), assignors.end(), one) == assignors.end())
-      KLAMM_TRY(
-          strategyError("does not name your assignor '" + std::string(one->name()) + "': add it, or unset the key"));
+  for (const auto& assignor : own) {
+    if (std::find(assignors.begin(), assignors.end(), assignor) == assignors.end())
+      KLAMM_TRY(strategyError("does not name your assignor '" + std::string(assignor->name()) +
+                              "': add it, or unset the key"));
   }
   return assignors;
 }
 
 Result<Assignors> assignorsOf(const Config& config, const Assignors& own) {
-  if (std::any_of(own.begin(), own.end(), [](const auto& one) { return !one || one->name().empty(); }))
+  if (std::any_of(own.begin(), own.end(), [](const auto& assignor) { return !assignor || assignor->name().empty(); }))
     return klamm::fail(ErrorCode::InvalidClientConfig, "an assignor is null or has no name");
   Assignors assignors = own;
   if (own.empty() || config.has(key::partitionAssignmentStrategy.name)) {
     KLAMM_TRY_ASSIGN(assignors, namedAssignors(config, own));
   }
   std::set<std::string> names;
-  for (const auto& one : assignors) {
-    if (!names.emplace(one->name()).second)
-      KLAMM_TRY(strategyError("has the assignor '" + std::string(one->name()) + "' twice"));
+  for (const auto& assignor : assignors) {
+    if (!names.emplace(assignor->name()).second)
+      KLAMM_TRY(strategyError("has the assignor '" + std::string(assignor->name()) + "' twice"));
   }
   return assignors;
 }

@@ -54,10 +54,10 @@ AssignedPartitions::States AssignedPartitions::takeRevoked() noexcept {
   std::erase_if(marked_, [](const PartitionState* state) { return state->isRevoked; });
   States revoked;
   for (auto at = states_.begin(); at != states_.end();) {
-    const auto one = at++;
-    if (!one->second.isRevoked) continue;
-    byName_.erase(one->second.name.get());
-    revoked.insert(states_.extract(one));
+    const auto entry = at++;
+    if (!entry->second.isRevoked) continue;
+    byName_.erase(entry->second.name.get());
+    revoked.insert(states_.extract(entry));
   }
   ++version_;
   return revoked;

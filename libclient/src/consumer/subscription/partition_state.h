@@ -119,8 +119,9 @@ struct PartitionState {
            !isRevoked && !isHeld && !awaitsTopicCheck && awaitedEpoch < 0;
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
-  [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
-    return phase == of && permission != FetchPermission::None && !isLookingUp && !awaitsTopicCheck && retryAt <= now;
+  [[nodiscard]] bool needsLookUp(Phase wanted, TimePoint now) const noexcept {
+    return phase == wanted && permission != FetchPermission::None && !isLookingUp && !awaitsTopicCheck &&
+           retryAt <= now;
   }
   /// Returns true if the partition needs no lookup, demand or commit, and has nothing buffered.
   [[nodiscard]] bool hasNoPendingWork() const noexcept {
