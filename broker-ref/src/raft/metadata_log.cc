@@ -65,8 +65,8 @@ Status MetadataLog::openSegments(const Result<ElectionState>& state) {
   KLAMM_TRY_ASSIGN(log_, log::PartitionLog::open(options));
   if (log_->logEndOffset() == 0) {
     // Votes and records are not durable until the directory itself is.
-    const std::string above = options_.directory.substr(0, options_.directory.rfind('/'));
-    KLAMM_TRY(options_.disk->sync({&above, 1}));
+    const std::string parent = options_.directory.substr(0, options_.directory.rfind('/'));
+    KLAMM_TRY(options_.disk->sync({&parent, 1}));
   }
   return {};
 }
@@ -303,12 +303,12 @@ Status MetadataLog::syncNow() {
 /// Never completes synchronously, because the caller has not registered its wait yet.
 void MetadataLog::sync() {
   const std::int64_t end = log_->logEndOffset();
-  if (running_ != nullptr || failure_ || durableEnd_ >= end) return;
+  if (runningSync_ != nullptr || failure_ || durableEnd_ >= end) return;
   nextSync_.reset();
-  const log::FlushJob nothing{.recordsUpTo = log_->failure() ? -1 : end};
-  running_ = std::make_shared<log::FlushJob>(log_->prepareFlush().value_or(nothing));
+  const log::FlushJob emptyJob{.recordsUpTo = log_->failure() ? -1 : end};
+  runningSync_ = std::make_shared<log::FlushJob>(log_->prepareFlush().value_or(emptyJob));
   options_.worker->run(
-      [job = running_, end]() -> Status {
+      [job = runningSync_, end]() -> Status {
         if (job->recordsUpTo < end) return fail(ErrorCode::KafkaStorageError, "its files cannot be opened");
         return job->disk != nullptr ? job->run() : Status();
       },
@@ -317,23 +317,23 @@ void MetadataLog::sync() {
 }
 
 void MetadataLog::finishSync(const Status& status, std::int64_t upTo, std::uint64_t truncations) {
-  const auto job = std::move(running_);
+  const auto job = std::move(runningSync_);
   if (!status && !log_->failure()) {
     options_.log.warn("the metadata log cannot be synced now: {}", status.error().context());
     nextSync_ = options_.clock->now() + kSyncRetryDelay;
-    if (synced_) synced_({});
+    if (onSynced_) onSynced_({});
     return;
   }
   if (!status) {
     failure_ = status.error();
-    if (synced_) synced_(status);
+    if (onSynced_) onSynced_(status);
     return;
   }
   if (job->disk != nullptr) log_->flushed(*job);
   // After a truncation, the range may hold new records that are not synced yet.
   if (truncations == truncations_) durableEnd_ = std::max(durableEnd_, upTo);
   sync();
-  if (synced_) synced_({});
+  if (onSynced_) onSynced_({});
 }
 
 void MetadataLog::syncIfDue(TimePoint now) {
@@ -415,8 +415,8 @@ void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vecto
   };
   options_.worker->run(std::move(write), lifetime_.guard([this, id](const Status& written) {
     isTakingSnapshot_ = false;
-    if (log_->failure() && synced_) {
-      synced_(fail(log_->failure()));
+    if (log_->failure() && onSynced_) {
+      onSynced_(fail(log_->failure()));
       return;
     }
     if (!written) {

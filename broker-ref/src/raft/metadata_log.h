@@ -115,7 +115,7 @@ class MetadataLog final : public QuorumLog {
   /// Starts a background sync. Transient failures, such as too many open files, are retried; see nextSync().
   void sync();
   /// Sets a callback that runs on the loop after each sync. An error is fatal, and unsynced records are then lost.
-  void onSynced(std::function<void(Status)> callback) { synced_ = std::move(callback); }
+  void onSynced(std::function<void(Status)> callback) { onSynced_ = std::move(callback); }
   [[nodiscard]] std::optional<TimePoint> nextSync() const noexcept { return nextSync_; }
   void syncIfDue(TimePoint now);
 
@@ -165,8 +165,8 @@ class MetadataLog final : public QuorumLog {
   bool rollsNext_ = false;  ///< roll on the next append, so that retention can drop the current segment
   std::int64_t durableEnd_ = 0;
   std::uint64_t truncations_ = 0;
-  std::function<void(Status)> synced_;
-  std::shared_ptr<log::FlushJob> running_;  ///< shared with the worker; null when no sync is under way
+  std::function<void(Status)> onSynced_;
+  std::shared_ptr<log::FlushJob> runningSync_;  ///< shared with the worker; null when no sync is under way
   std::optional<TimePoint> nextSync_ = {};
   Lifetime lifetime_;
   Error failure_ = {};

@@ -188,12 +188,12 @@ void QuorumCore::becomeResigned(TimePoint now) {
 // --- events ----------------------------------------------------------------------------------------------------------
 
 void QuorumCore::start(TimePoint now) {
-  const bool isAlone = isSoleVoter();
-  if (state_.leaderId == options_.self.id && !isAlone) {
+  const bool isOnlyVoter = isSoleVoter();
+  if (state_.leaderId == options_.self.id && !isOnlyVoter) {
     // The followers may still consider this node the leader, but it may have lost unsynced records, so it must resign.
     becomeResigned(now);
     waitForElection(now + options_.retryBackoff, now);
-  } else if (state_.leaderId != -1 && !isAlone) {
+  } else if (state_.leaderId != -1 && !isOnlyVoter) {
     becomeFollower({state_.leaderId, epoch()}, now);
   } else if (isElectable()) {
     becomeProspective(now);
@@ -261,15 +261,15 @@ void QuorumCore::resign(TimePoint now) {
 /// Applies another node's view of the leadership. Returns true if our role changed, which makes its response obsolete.
 bool QuorumCore::maybeTransition(const Leadership& known, TimePoint now) {
   if (known.epoch < epoch() || !isCredibleEpoch(known.epoch, epoch())) return false;
-  const bool names = known.leaderId >= 0 && known.leaderId != options_.self.id;
+  const bool namesOtherLeader = known.leaderId >= 0 && known.leaderId != options_.self.id;
   if (known.epoch > epoch()) {
-    if (names)
+    if (namesOtherLeader)
       becomeFollower(known, now);
     else
       becomeUnattached(known.epoch, now);
     return true;
   }
-  if (!names || role_ == Role::Follower || role_ == Role::Leader) return false;
+  if (!namesOtherLeader || role_ == Role::Follower || role_ == Role::Leader) return false;
   // We just lost contact with that leader; the other node has not noticed yet.
   if (role_ == Role::Prospective && state_.leaderId == known.leaderId) return false;
   becomeFollower(known, now);
@@ -360,8 +360,8 @@ void QuorumCore::countVotes(TimePoint now) {
 void QuorumCore::onResponse(std::int32_t from, const VoteRequest& request, const VoteResponse& response,
                             TimePoint now) {
   if (!response.isGranted && maybeTransition(response.known, now)) return;
-  const Role sender = request.isPreVote ? Role::Prospective : Role::Candidate;
-  if (role_ != sender || request.epoch != epoch()) return;
+  const Role requestingRole = request.isPreVote ? Role::Prospective : Role::Candidate;
+  if (role_ != requestingRole || request.epoch != epoch()) return;
   awaited_.erase(from);
   unreachable_.erase(from);
   (response.isGranted ? granted_ : rejected_).insert(from);
@@ -372,8 +372,9 @@ EpochResponse QuorumCore::onBeginEpoch(const BeginEpochRequest& request, TimePoi
   const Leadership& announced = request.leadership;
   if (const ErrorCode error = checkSender(announced.leaderId, announced.epoch); error != ErrorCode::None)
     return {error, leadership()};
-  const bool isOther = announced.epoch == epoch() && state_.leaderId != -1 && state_.leaderId != announced.leaderId;
-  if (isOther) return {ErrorCode::InvalidRequest, leadership()};  // an epoch has one leader
+  const bool contradictsKnownLeader =
+      announced.epoch == epoch() && state_.leaderId != -1 && state_.leaderId != announced.leaderId;
+  if (contradictsKnownLeader) return {ErrorCode::InvalidRequest, leadership()};  // an epoch has one leader
   if (role_ != Role::Follower || announced.epoch != epoch()) becomeFollower(announced, now);
   return {ErrorCode::None, leadership()};
 }
@@ -390,8 +391,8 @@ EpochResponse QuorumCore::onEndEpoch(const EndEpochRequest& request, TimePoint n
     transitionTo(Role::Unattached, state_);
   }
   const auto& successors = request.successors;
-  const auto place = std::find(successors.begin(), successors.end(), options_.self.id) - successors.begin();
-  waitForElection(now + options_.retryBackoff * std::min(place, std::ssize(log_.voters())), now);
+  const auto rank = std::find(successors.begin(), successors.end(), options_.self.id) - successors.begin();
+  waitForElection(now + options_.retryBackoff * std::min(rank, std::ssize(log_.voters())), now);
   return {ErrorCode::None, leadership()};
 }
 
@@ -401,8 +402,8 @@ void QuorumCore::onResponse(std::int32_t, const EpochResponse& response, TimePoi
 
 void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool isRefused, TimePoint now) {
   if (const auto* vote = std::get_if<VoteRequest>(&request)) {
-    const Role sender = vote->isPreVote ? Role::Prospective : Role::Candidate;
-    if (role_ != sender || vote->epoch != epoch()) return;
+    const Role requestingRole = vote->isPreVote ? Role::Prospective : Role::Candidate;
+    if (role_ != requestingRole || vote->epoch != epoch()) return;
     awaited_.erase(from);
     if (isRefused && !rejected_.contains(from) && unreachable_.insert(from).second) countVotes(now);
     return;
@@ -433,8 +434,8 @@ const ReplicaProgress* QuorumCore::progressOf(const Voter& voter) const {
 /// Returns null for a reader that is not tracked.
 ReplicaProgress* QuorumCore::track(const ReplicaKey& key, TimePoint now) {
   if (key.id < 0 || key.id == options_.self.id) return nullptr;
-  std::erase_if(progress_, [&](const auto& one) {
-    return one.second.lastFetch < now - kObserverSession && !voterSet().contains(one.second.key);
+  std::erase_if(progress_, [&](const auto& entry) {
+    return entry.second.lastFetch < now - kObserverSession && !voterSet().contains(entry.second.key);
   });
   if (progress_.size() >= kMaxObservers && !progress_.contains(key.id) && !voterSet().contains(key)) return nullptr;
   ReplicaProgress& replica = progress_[key.id];
@@ -731,7 +732,7 @@ Result<VoterSet> QuorumCore::withVoterRemoved(const ReplicaKey& voter) const {
   if (!next.contains(voter) || next.voters.size() == 1)
     return fail(ErrorCode::VoterNotFound,
                 fmt::format("Cannot remove voter {} from the set of voters {}", describe(voter), describe(next)));
-  std::erase_if(next.voters, [&](const Voter& one) { return one.id == voter.id; });
+  std::erase_if(next.voters, [&](const Voter& other) { return other.id == voter.id; });
   return next;
 }
 
@@ -741,7 +742,8 @@ Result<VoterSet> QuorumCore::withVoterUpdated(const Voter& voter) const {
   KLAMM_TRY(checkDynamic(next));
   KLAMM_TRY(checkVoter(voter));
   if (!next.contains(voter.key())) return fail(ErrorCode::VoterNotFound);
-  std::replace_if(next.voters.begin(), next.voters.end(), [&](const Voter& one) { return one.id == voter.id; }, voter);
+  std::replace_if(
+      next.voters.begin(), next.voters.end(), [&](const Voter& other) { return other.id == voter.id; }, voter);
   return next;
 }
 

@@ -25,7 +25,7 @@ auto* onlyPartition(const Message& message) {
 }
 
 template <class Partition>
-void put(Partition& partition, const Leadership& known) {
+void setLeadership(Partition& partition, const Leadership& known) {
   partition.leaderId = known.leaderId;
   partition.leaderEpoch = known.epoch;
 }
@@ -35,7 +35,7 @@ Wire epochToWire(const EpochResponse& response) {
   Wire wire;
   auto& partition = addPartition(wire);
   partition.errorCode = response.error;
-  put(partition, response.known);
+  setLeadership(partition, response.known);
   return wire;
 }
 
@@ -70,7 +70,7 @@ protocol::BeginQuorumEpochRequest toWire(const BeginEpochRequest& request, const
   wire.voterId = voter;
   auto& partition = addPartition(wire);
   partition.voterDirectoryId = request.voterDirectory;
-  put(partition, request.leadership);
+  setLeadership(partition, request.leadership);
   return wire;
 }
 
@@ -78,7 +78,7 @@ protocol::EndQuorumEpochRequest toWire(const EndEpochRequest& request, const std
   protocol::EndQuorumEpochRequest wire;
   wire.clusterId = clusterId;
   auto& partition = addPartition(wire);
-  put(partition, request.leadership);
+  setLeadership(partition, request.leadership);
   partition.preferredSuccessors = request.successors;
   for (const std::int32_t id : request.successors) partition.preferredCandidates.emplace_back().candidateId = id;
   return wire;
@@ -122,7 +122,7 @@ protocol::VoteResponse toWire(const VoteResponse& response) {
   protocol::VoteResponse wire;
   auto& partition = addPartition(wire);
   partition.errorCode = response.error;
-  put(partition, response.known);
+  setLeadership(partition, response.known);
   partition.voteGranted = response.isGranted;
   return wire;
 }
@@ -142,7 +142,7 @@ protocol::FetchResponse toWire(const FetchResponse& response) {
   auto& partition = topic.partitions.emplace_back();
   partition.errorCode = response.error;
   partition.highWatermark = response.highWatermark;
-  put(partition.currentLeader, response.known);
+  setLeadership(partition.currentLeader, response.known);
   if (response.diverging) {
     partition.divergingEpoch.epoch = response.diverging->epoch;
     partition.divergingEpoch.endOffset = response.diverging->offset;
@@ -163,7 +163,7 @@ protocol::FetchSnapshotResponse toWire(const SnapshotRequest& request, const Sna
   partition.errorCode = response.error;
   partition.snapshotId.endOffset = request.snapshot.offset;
   partition.snapshotId.epoch = request.snapshot.epoch;
-  put(partition.currentLeader, response.known);
+  setLeadership(partition.currentLeader, response.known);
   partition.size = response.size;
   partition.position = response.position;
   partition.unalignedRecords = response.bytes;

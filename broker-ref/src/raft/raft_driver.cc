@@ -40,7 +40,7 @@ Result<std::unique_ptr<RaftDriver>> RaftDriver::open(const Options& options, Met
   Options adjusted = options;
   adjusted.core.abstains = log.mustAbstain();
   std::unique_ptr<RaftDriver> driver(new RaftDriver(adjusted, log, state));
-  log.onSynced([raw = driver.get()](const Status& status) { raw->logChanged(status); });
+  log.onSynced([raw = driver.get()](const Status& status) { raw->onLogSynced(status); });
   return driver;
 }
 
@@ -50,10 +50,10 @@ RaftDriver::RaftDriver(const Options& options, MetadataLog& log, const ElectionS
 Status RaftDriver::start() {
   // If the previous process was killed, its unsynced changes are readable but not durable, so sync them first. A sole
   // voter can skip the first sync, since no other node relies on its state.
-  const bool isAlone = core_.isSoleVoter() && !core_.voterSet().isDynamic();
-  if (!isAlone) KLAMM_TRY(log_.syncTruncation()());
+  const bool isSoleStaticVoter = core_.isSoleVoter() && !core_.voterSet().isDynamic();
+  if (!isSoleStaticVoter) KLAMM_TRY(log_.syncTruncation()());
   // The files of an empty log are synced below, together with the first records.
-  if (!isAlone || log_.end().offset > 0) KLAMM_TRY(log_.syncNow());
+  if (!isSoleStaticVoter || log_.end().offset > 0) KLAMM_TRY(log_.syncNow());
   Error failure;
   const auto previousHandler = std::exchange(listener_.failed, [&failure](const Error& error) { failure = error; });
   isStarting_ = true;
@@ -150,9 +150,10 @@ bool RaftDriver::takeStep() {
   if (!steps_.empty()) {
     Step step = std::move(steps_.front());
     steps_.pop_front();
-    std::visit(Overloaded{[this](Action& action) { std::visit([this](auto& one) { perform(one); }, action); },
-                          [](Event& event) { event(); }},
-               step);
+    std::visit(
+        Overloaded{[this](Action& action) { std::visit([this](auto& alternative) { perform(alternative); }, action); },
+                   [](Event& event) { event(); }},
+        step);
     return true;
   }
   if (!events_.empty()) {
@@ -193,8 +194,8 @@ void RaftDriver::perform(const AppendFetched& fetched) {
   core_.onLogChanged(options_.loop->now());
 }
 
-void RaftDriver::perform(const Truncate& cut) {
-  if (const Status done = log_.truncateTo(cut.offset); !done) {
+void RaftDriver::perform(const Truncate& truncation) {
+  if (const Status done = log_.truncateTo(truncation.offset); !done) {
     fail(done.error());
     return;
   }
@@ -243,7 +244,7 @@ void RaftDriver::fail(const Error& error) {
   if (listener_.failed) listener_.failed(error);
 }
 
-void RaftDriver::logChanged(const Status& status) {
+void RaftDriver::onLogSynced(const Status& status) {
   if (!status) {
     fail(status.error());
     return;
@@ -297,7 +298,7 @@ void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwor
                           },
                           [&](const SnapshotResponse& response) {
                             if (const auto* sent = std::get_if<SnapshotRequest>(&request))
-                              takeSnapshot(from, *sent, response);
+                              onSnapshotResponse(from, *sent, response);
                           }},
                outcome);
   });
@@ -354,8 +355,8 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
 
 bool RaftDriver::respond(WaitingFetch& fetch) {
   FetchResponse response = core_.onFetch(fetch.request, fetch.arrived);
-  const bool isOther = response.error != ErrorCode::None || response.snapshot || response.diverging;
-  if (!isOther && log_.end().offset > fetch.request.end.offset) {
+  const bool hasNoRecords = response.error != ErrorCode::None || response.snapshot || response.diverging;
+  if (!hasNoRecords && log_.end().offset > fetch.request.end.offset) {
     auto records = log_.read(fetch.request.end.offset, fetch.maxBytes);
     if (!records) {
       response.error = ErrorCode::KafkaStorageError;
@@ -363,7 +364,8 @@ bool RaftDriver::respond(WaitingFetch& fetch) {
       response.records = *std::move(records);
     }
   }
-  const bool hasUpdate = isOther || !response.records.empty() || response.highWatermark > fetch.request.highWatermark;
+  const bool hasUpdate =
+      hasNoRecords || !response.records.empty() || response.highWatermark > fetch.request.highWatermark;
   if (!hasUpdate && options_.loop->now() < fetch.until) return false;
   steps_.emplace_back([done = std::move(fetch.done), response = std::move(response)] { done(response); });
   return true;
@@ -380,7 +382,8 @@ bool RaftDriver::respondToFetches() {
 
 // --- snapshots -------------------------------------------------------------------------------------------------------
 
-void RaftDriver::takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response) {
+void RaftDriver::onSnapshotResponse(std::int32_t from, const SnapshotRequest& request,
+                                    const SnapshotResponse& response) {
   if (!core_.onResponse(from, request, response, options_.loop->now())) return;
   if (request.position == 0)
     options_.log.info("metadata log: node {} is sending a snapshot up to offset {}", from, request.snapshot.offset);

@@ -19,7 +19,7 @@ using record::ControlRecordType;
 constexpr std::size_t kBatchBytes = 1024 * 1024;
 
 /// Parses the end offset and epoch from a snapshot's file name. Returns nullopt for other files.
-std::optional<LogEnd> nameOf(std::string_view file) {
+std::optional<LogEnd> parseSnapshotName(std::string_view file) {
   constexpr std::string_view kSuffix = ".checkpoint";
   constexpr std::size_t kOffset = 20, kEpoch = 10;
   if (file.size() != kOffset + 1 + kEpoch + kSuffix.size() || !file.ends_with(kSuffix) || file[kOffset] != '-')
@@ -79,7 +79,7 @@ Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& di
   KLAMM_TRY_ASSIGN(const auto entries, disk.list(directory));
   std::vector<LogEnd> ends;
   for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry)
-    if (const auto end = nameOf(entry->name)) ends.push_back(*end);
+    if (const auto end = parseSnapshotName(entry->name)) ends.push_back(*end);
   return ends;
 }
 

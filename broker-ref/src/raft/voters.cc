@@ -11,8 +11,8 @@ namespace klamm::broker::raft {
 using record::ControlRecordType;
 
 const VoterListener* Voter::listener(std::string_view name) const noexcept {
-  for (const VoterListener& one : listeners)
-    if (one.name == name) return &one;
+  for (const VoterListener& candidate : listeners)
+    if (candidate.name == name) return &candidate;
   return listeners.empty() ? nullptr : &listeners.front();
 }
 

@@ -22,8 +22,8 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
   [[nodiscard]] LogEnd end() const override { return last; }
   [[nodiscard]] LogEnd endOf(std::int32_t epoch) const override {
     LogEnd found{0, 0};
-    for (const LogEnd& one : epochs) {
-      if (one.epoch <= epoch) found = one;
+    for (const LogEnd& candidate : epochs) {
+      if (candidate.epoch <= epoch) found = candidate;
     }
     return found;
   }
@@ -39,7 +39,7 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
   std::vector<T> take() {
     std::vector<T> found;
     for (Action& action : core->takeActions()) {
-      if (auto* one = std::get_if<T>(&action)) found.push_back(std::move(*one));
+      if (auto* candidate = std::get_if<T>(&action)) found.push_back(std::move(*candidate));
     }
     return found;
   }
