@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Packs a finished build into a Python wheel and an archive that carry their shared libraries. Run it with ./dev release dist.
+"""Packs a finished build into a Python wheel and an archive that carry their shared libraries.
 
-usage: make_dist.py BUILD_TREE OUTPUT_FOLDER
+usage: make_dist.py BUILD_TREE OUTPUT_FOLDER    (./dev release dist runs it)
 
 Both have the programs in bin and the libraries in lib. The archive is a whole installation, without static libraries.
 Only the tree of the preset portable gives files to hand out. Other trees serve to test this script.

@@ -1,4 +1,4 @@
-"""Installs what `./dev stress package.toolchains.macos` has linked, inspects the files, and links other programs with the libraries.
+"""Installs what toolchains/macos.sh has linked, inspects the files, and links other programs with the libraries.
 
 usage: check_macos.py TREE
 """

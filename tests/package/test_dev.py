@@ -9,7 +9,8 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SCRIPTS = ["dev", "packaging/conda/create", *(path.relative_to(ROOT) for path in ROOT.glob("packaging/**/*.sh"))]
+SHELL_FILES = [*ROOT.glob("packaging/**/*.sh"), *ROOT.glob("tests/**/*.sh")]
+SCRIPTS = ["dev", "packaging/conda/create", *(path.relative_to(ROOT) for path in SHELL_FILES)]
 LONG_FORMS = """sim.cluster|mutants|simulator;programs||simulator;--twice|whole brokers
 system.kills|release|programs||python3;my tests/kills.py|real processes
 package.cross|release|||cross|another toolchain

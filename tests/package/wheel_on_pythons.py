@@ -37,7 +37,10 @@ def install(wheel, version, work):
 
 def failures(wheel, files, work):
     environment = os.environ | {"PYTHONPATH": str(ROOT / "tests" / "support" / "python")}
-    for pins in ("dist.txt", "dev.txt"):  # `./dev stress package.toolchains.newest update` keeps the second one at the newest Python
+    for pins in (
+        "dist.txt",
+        "dev.txt",
+    ):  # `./dev stress package.toolchains.newest update` keeps the second one at the newest Python
         version = re.search(r"^python=(.*)", (CONDA / pins).read_text(), re.M)[1]
         python = install(wheel, version, work)
         for file in files:

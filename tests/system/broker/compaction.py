@@ -267,7 +267,9 @@ def run_seed(seed, rounds):
 
 
 def main():
-    options = stress.argument_parser("system.broker.compaction", __doc__, runs=10, jobs=1, kafka=False, rounds=5).parse_args()
+    options = stress.argument_parser(
+        "system.broker.compaction", __doc__, runs=10, jobs=1, kafka=False, rounds=5
+    ).parse_args()
     peers.java_peers()  # before several runs would build them at once
     return stress.run_seeds("system.broker.compaction", options, lambda seed: run_seed(seed, options.rounds))
 

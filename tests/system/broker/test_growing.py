@@ -1,6 +1,6 @@
 """The procedures of docs/guide/growing.md under load: one node grows to three, and three nodes restart in turn.
 
-KLAMM_PREVIOUS_BROKER names the klamm-broker that the rolling restart begins with; ./dev stress system.broker.upgrade sets it.
+KLAMM_PREVIOUS_BROKER names the klamm-broker that the rolling restart begins with; upgrade.sh sets it.
 """
 import json
 import os

@@ -87,7 +87,8 @@ int records(const Arguments& arguments) {
         plan.toString(), directory, seed));
   }
   say(fmt::format(
-      "chaos-records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with lost, "
+      "system.chaos.records: {} runs from seed {}, {} kills, {} cuts, {} resets, {} records acknowledged: {} runs with "
+      "lost, "
       "duplicated, reordered or invented records or a hang, {:.0f} s",
       arguments.runs, arguments.seed, kills, faults.cuts, faults.resets, acked, bad.size(), secondsSince(start)));
   const bool tooCalm = kills == 0 || (arguments.runs >= kAllFaults && (faults.cuts == 0 || faults.resets == 0));
@@ -132,10 +133,10 @@ int load(const Arguments& arguments) {
 int reportMutants(const klamm::chaos::CallRunsReport& report) {
   const auto& [producers, consumers, admins] = report.mutantsIn;
   const auto& [producersFound, consumersFound, adminsFound] = report.foundIn;
-  say(
-      fmt::format("chaos-calls, mutants: lost wakeups found in {} of {} runs, late closes in {} of {} of the producer "
-                  "and {} of {} of the admin client",
-                  consumersFound, consumers, producersFound, producers, adminsFound, admins));
+  say(fmt::format(
+      "system.chaos.calls, mutants: lost wakeups found in {} of {} runs, late closes in {} of {} of the producer "
+      "and {} of {} of the admin client",
+      consumersFound, consumers, producersFound, producers, adminsFound, admins));
   return report.bad == 0 && producersFound > 0 && consumersFound > 0 && adminsFound > 0 ? 0 : 1;
 }
 
@@ -149,11 +150,12 @@ int calls(const Arguments& arguments) {
                                               .directory = arguments.directory,
                                               .say = say});
   if (arguments.mutants) return reportMutants(report);
-  say(fmt::format(
-      "chaos-calls: {} runs from seed {}, {} of {} pairs of call and broker condition: {} calls or closes too late "
-      "or with a wrong end; beyond their limits at most {} ms, 99 % at most {} ms; {:.0f} s",
-      arguments.runs, arguments.seed, report.pairs, klamm::chaos::pairCount(), report.bad, report.latest.count(),
-      report.late99.count(), secondsSince(start)));
+  say(
+      fmt::format("system.chaos.calls: {} runs from seed {}, {} of {} pairs of call and broker condition: {} calls or "
+                  "closes too late "
+                  "or with a wrong end; beyond their limits at most {} ms, 99 % at most {} ms; {:.0f} s",
+                  arguments.runs, arguments.seed, report.pairs, klamm::chaos::pairCount(), report.bad,
+                  report.latest.count(), report.late99.count(), secondsSince(start)));
   return report.bad == 0 ? 0 : 1;
 }
 

@@ -315,7 +315,14 @@ def run_seed(name, seed, kills, node_kills, cluster_kind=KlammCluster):
         except Exception as error:
             kept = ROOT / "build" / "transactions" / f"{name}-{seed}"
             hint = stress.repeat_hint(
-                "system.clients.exactly_once", seed, cluster_kind is KafkaNodes, name, "--kills", kills, "--node-kills", node_kills
+                "system.clients.exactly_once",
+                seed,
+                cluster_kind is KafkaNodes,
+                name,
+                "--kills",
+                kills,
+                "--node-kills",
+                node_kills,
             )
             print(f"{title}: FAILED: {type(error).__name__}: {error}\nsee {kept}\n{hint}", flush=True)
             cluster.save_files(kept)
@@ -325,7 +332,9 @@ def run_seed(name, seed, kills, node_kills, cluster_kind=KlammCluster):
 
 
 def main():
-    parser = stress.argument_parser("system.clients.exactly_once", __doc__, runs="of each application; see above", jobs=2)
+    parser = stress.argument_parser(
+        "system.clients.exactly_once", __doc__, runs="of each application; see above", jobs=2
+    )
     parser.add_argument("application", nargs="?", choices=APPLICATIONS, help="default: all")
     parser.add_argument("--kills", type=int, help="kills of the application in each run")
     parser.add_argument(

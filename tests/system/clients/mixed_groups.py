@@ -419,7 +419,9 @@ def run_scenario(broker, broker_lock, scenario, seed, rounds):
         except AssertionError as error:
             folder = ROOT / "build" / "groups" / f"{type(broker).__name__}-{scenario}-{seed}"
             keep_evidence(folder, broker, started)
-            hint = stress.repeat_hint("system.clients.mixed_groups", seed, isinstance(broker, SmallKafkaCluster), "--rounds", rounds)
+            hint = stress.repeat_hint(
+                "system.clients.mixed_groups", seed, isinstance(broker, SmallKafkaCluster), "--rounds", rounds
+            )
             report(f"FAILED: {error}\nall lines and logs are in {folder}\n{hint}")
             return False
     return True

@@ -110,7 +110,9 @@ def main():
         try:
             run_once(seed, options.rounds, options.kafka)
         except Exception as error:
-            error.add_note(stress.repeat_hint("system.schemas.registry_kills", seed, options.kafka, "--rounds", options.rounds))
+            error.add_note(
+                stress.repeat_hint("system.schemas.registry_kills", seed, options.kafka, "--rounds", options.rounds)
+            )
             raise
 
     stress.run_all(run, stress.seeds(options), options.jobs)

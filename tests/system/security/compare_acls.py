@@ -146,7 +146,11 @@ def main():
             f"{denied} with a denial, {len(differences)} differences"
         )
         if differences:
-            print(stress.repeat_hint("system.security.compare_acls", differences[0].split()[1][:-1], False, "--allow-everyone", setting))
+            print(
+                stress.repeat_hint(
+                    "system.security.compare_acls", differences[0].split()[1][:-1], False, "--allow-everyone", setting
+                )
+            )
         failed |= bool(differences)
     return int(failed)
 

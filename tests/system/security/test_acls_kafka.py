@@ -1,4 +1,4 @@
-"""The short form of ./dev stress system.security.compare_acls: klamm-broker and Apache Kafka must permit, deny and hide the same."""
+"""The short form of compare_acls.py: klamm-broker and Apache Kafka must permit, deny and hide the same."""
 from klammtest import harness
 
 from compare_acls import Comparison

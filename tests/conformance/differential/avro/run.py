@@ -183,7 +183,9 @@ def run_batch(seeds):
 
 
 def main():
-    options = stress.argument_parser("conformance.differential.avro", __doc__, runs=2000, jobs=1, kafka=False).parse_args()
+    options = stress.argument_parser(
+        "conformance.differential.avro", __doc__, runs=2000, jobs=1, kafka=False
+    ).parse_args()
     seeds = stress.seeds(options)
     batches = [seeds[at:][:BATCH] for at in range(0, len(seeds), BATCH)]
     counts = sum(stress.run_all(run_batch, batches, options.jobs), collections.Counter())

@@ -60,7 +60,9 @@ def passes(case, options, is_complete):
 
 def main():
     parser = argparse.ArgumentParser(
-        "./dev stress system.tools.explore", description=__doc__, epilog="Other options, such as --all, go to klamm explore."
+        "./dev stress system.tools.explore",
+        description=__doc__,
+        epilog="Other options, such as --all, go to klamm explore.",
     )
     parser.add_argument("names", nargs="*", metavar="NAME", help="a program, or the start of several names (all)")
     parser.add_argument("--jobs", type=stress.positive, default=4, metavar="N", help="runs at a time per program (4)")
