@@ -31,7 +31,8 @@ using broker::config::Update;
 std::string typeName(ConfigType type) { return lowerCase(configTypeName(type)); }
 
 std::string escaped(std::string text) {
-  for (std::size_t at = 0; (at = text.find_first_of("|<", at)) != std::string::npos; at += 2) text.insert(at, 1, '\\');
+  for (std::size_t at = text.find_first_of("|<"); at != std::string::npos; at = text.find_first_of("|<", at + 2))
+    text.insert(at, 1, '\\');
   return text;
 }
 
@@ -185,7 +186,8 @@ std::string withLibrdkafkaTable(std::string guide) {
   const std::size_t start = std::min(guide.find(table), guide.size());
   for (const client::ForeignKey& key : client::foreignKeys()) {
     if (key.action == client::KeyAction::Obsolete) continue;
-    const std::string harmless = key.redundant.empty() ? "" : key.redundant == "*" ? "all" : codeList(key.redundant);
+    std::string harmless;
+    if (!key.redundant.empty()) harmless = key.redundant == "*" ? "all" : codeList(key.redundant);
     table += row({codeList(key.names), actionText(key), harmless, notesText(key)});
   }
   const std::size_t end = std::min(guide.find("\n\n", start), guide.size());

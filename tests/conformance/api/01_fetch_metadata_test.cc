@@ -17,7 +17,8 @@ class FetchMetadata : public Controller {
     partition.currentLeaderEpoch = leaderEpoch;
     partition.fetchOffset = offset;
     partition.lastFetchedEpoch = offset == 0 ? 0 : epoch_;
-    partition.partitionMaxBytes = request.maxBytes = 10'000;
+    partition.partitionMaxBytes = 10'000;
+    request.maxBytes = 10'000;
     return client_.call(request, version).responses.at(0).partitions.at(0);
   }
 };

@@ -35,7 +35,8 @@ TEST_F(Fetch, RejectsInvalidRequests) {
   EXPECT_EQ(fetch(request).errorCode, ErrorCode::UnknownLeaderEpoch);
   request.topics[0].topicId = kUnknownId;
   EXPECT_EQ(fetch(request, 13).errorCode, ErrorCode::UnknownTopicId);
-  request.sessionId = request.sessionEpoch = 7;
+  request.sessionId = 7;
+  request.sessionEpoch = 7;
   EXPECT_EQ(client_.call(request, 12).errorCode, ErrorCode::FetchSessionIdNotFound);
 }
 

@@ -13,7 +13,10 @@ class OffsetFetch : public Groups {
     if (version < 8) {
       request.groupId = group_;
       request.topics.emplace();
-      if (all) return request.topics.reset(), request;
+      if (all) {
+        request.topics.reset();
+        return request;
+      }
       request.topics->emplace_back();
       request.topics->back().name = topic_;
       request.topics->back().partitionIndexes = {0, 1};
@@ -22,7 +25,10 @@ class OffsetFetch : public Groups {
     request.groups.emplace_back();
     request.groups.back().groupId = group_;
     request.groups.back().topics.emplace();
-    if (all) return request.groups.back().topics.reset(), request;
+    if (all) {
+      request.groups.back().topics.reset();
+      return request;
+    }
     request.groups.back().topics->emplace_back();
     request.groups.back().topics->back().name = topic_;
     request.groups.back().topics->back().topicId = topicId_;

@@ -21,7 +21,8 @@ class ApiVersions : public ::testing::Test {
 
   ApiVersionsResponse call(std::optional<std::string> clusterId, std::int32_t nodeId) {
     ApiVersionsRequest request;
-    request.clientSoftwareName = request.clientSoftwareVersion = "1";
+    request.clientSoftwareName = "1";
+    request.clientSoftwareVersion = "1";
     request.clusterId = std::move(clusterId);
     request.nodeId = nodeId;
     return client_.call(request, 5);

@@ -72,7 +72,8 @@ TEST_F(ShareFetch, LatestSkipsTheRecordsBeforeTheFirstFetch) {
   ASSERT_TRUE(eventually([&] {
     append();
     sendFetch(a_, 50);
-    return !(ranges = receiveFetch(a_)).empty();
+    ranges = receiveFetch(a_);
+    return !ranges.empty();
   }));
   EXPECT_GT(std::stoi(ranges), 10);
 }

@@ -82,7 +82,10 @@ class DeadLetters : public ShareGroups {
   }
   std::string firstLetter() {
     Fetched fetched;
-    EXPECT_TRUE(eventually([&] { return !batchesOf(fetched = fetchLetters()).empty(); }));
+    EXPECT_TRUE(eventually([&] {
+      fetched = fetchLetters();
+      return !batchesOf(fetched).empty();
+    }));
     const std::string text = record::test::describeAll(batchesOf(fetched).at(0)).at(0);
     return text.substr(text.find(' ') + 1);
   }

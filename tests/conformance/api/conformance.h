@@ -47,7 +47,8 @@ class RawClient {
   }
   template <class Request>
   void send(const Request& request, std::int16_t version) {
-    auto frame = protocol::encodeRequest(request, version, ++correlationId_, clientId);
+    ++correlationId_;
+    auto frame = protocol::encodeRequest(request, version, correlationId_, clientId);
     ASSERT_TRUE(frame) << frame.error().message();
     ASSERT_TRUE(socket_.sendChain(*frame)) << "the broker closed the connection";
   }

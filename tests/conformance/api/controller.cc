@@ -63,7 +63,8 @@ protocol::BrokerRegistrationRequest Controller::registration() {
   request.logDirs = {Uuid::random(systemRandom())};
   request.listeners.push_back({"PLAINTEXT", "127.0.0.1", 1});
   protocol::ApiVersionsRequest versions;
-  versions.clientSoftwareName = versions.clientSoftwareVersion = "1";
+  versions.clientSoftwareName = "1";
+  versions.clientSoftwareVersion = "1";
   for (const auto& feature : client_.call(versions, 4).supportedFeatures)
     request.features.push_back({feature.name, feature.minVersion, feature.maxVersion});
   return request;

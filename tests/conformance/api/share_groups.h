@@ -84,7 +84,8 @@ class ShareGroups : public Transactions {
     auto request = nextIn<protocol::ShareFetchRequest>(session);
     request.maxWaitMs = waitMs;
     request.minBytes = 1;
-    request.maxRecords = request.batchSize = records;
+    request.maxRecords = records;
+    request.batchSize = records;
     request.shareAcquireMode = mode;
     session.connection.send(request, 2);
   }
@@ -104,7 +105,8 @@ class ShareGroups : public Transactions {
     std::string ranges;
     EXPECT_TRUE(eventually([&] {
       sendFetch(session, 500, records, mode);
-      return !(ranges = receiveFetch(session)).empty();
+      ranges = receiveFetch(session);
+      return !ranges.empty();
     }));
     return ranges;
   }

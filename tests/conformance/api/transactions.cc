@@ -138,8 +138,11 @@ Transactions::Described Transactions::describeTransaction(const std::string& nam
 
 void Transactions::awaitState(const Identity& producer, const std::string& expected) {
   std::string actual;
-  EXPECT_TRUE(eventually([&] { return (actual = describeTransaction(producer.name).transactionState) == expected; }))
-      << "the state is " << actual << ", not " << expected;
+  EXPECT_TRUE(eventually([&] {
+    actual = describeTransaction(producer.name).transactionState;
+    return actual == expected;
+  })) << "the state is "
+      << actual << ", not " << expected;
 }
 
 protocol::DescribeProducersResponse::PartitionResponse Transactions::describeProducers(const std::string& topic,

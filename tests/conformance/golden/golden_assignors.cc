@@ -111,7 +111,8 @@ class Group {
     Score score;
     std::map<std::string, std::size_t> counts;
     for (const auto& [partition, member] : owners) {
-      score.squares += 2 * counts[member]++ + 1;
+      score.squares += 2 * counts[member] + 1;
+      ++counts[member];
       const auto& rack = members_.at(member).rackId;
       if (rack && !racksOf(partition).contains(*rack)) ++score.remote;
       if (isMoved(partition, member)) ++score.moved;
@@ -164,7 +165,8 @@ std::string compare(const Group& group, const Columns& columns) {
   if (a > b)
     return fmt::format("WORSE: Kafka scores {}, Klamm {}", std::tie(b.squares, b.remote, b.moved),
                        std::tie(a.squares, a.remote, a.moved));
-  const std::string moves = a.moved == b.moved ? "the same moves" : a.moved < b.moved ? "fewer moves" : "more moves";
+  std::string moves = "the same moves";
+  if (a.moved != b.moved) moves = a.moved < b.moved ? "fewer moves" : "more moves";
   if (a.squares < b.squares) return "better balance, " + moves;
   return (a.remote < b.remote ? "same balance, better racks, " : "same balance and racks, ") + moves;
 }

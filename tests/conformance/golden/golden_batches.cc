@@ -88,7 +88,8 @@ class Run {
 
  private:
   void difference(const std::string& text) {
-    if (++differences_ <= kMaxDifferencesShown) std::cout << text.substr(0, 4000) << "\n";
+    ++differences_;
+    if (differences_ <= kMaxDifferencesShown) std::cout << text.substr(0, 4000) << "\n";
   }
 
   void declared(const std::vector<std::string>& columns, std::string_view ourName) {

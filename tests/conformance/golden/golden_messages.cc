@@ -75,7 +75,8 @@ class SeedDirectory {
 class Differences {
  public:
   void add(const std::string& text) {
-    if (++count_ <= kMaxDifferencesShown) std::cout << text << "\n";
+    ++count_;
+    if (count_ <= kMaxDifferencesShown) std::cout << text << "\n";
   }
   [[nodiscard]] std::size_t count() const noexcept { return count_; }
 
@@ -122,7 +123,8 @@ int write(int seeds, std::uint64_t seed) {
   for (const MessageInfo* info : allMessages()) {
     for (std::int16_t version = info->versions.first; version <= info->versions.last; ++version) {
       for (int sample = 0; sample < seeds; ++sample) {
-        const auto random = seededRandom(seed + pairs++);
+        const auto random = seededRandom(seed + pairs);
+        ++pairs;
         protocol::test::AnyMessage message(*info);
         message.fill(*random, version);
         const auto bytes = protocol::test::encodeAny(std::as_const(message).get(), version);

@@ -44,9 +44,13 @@ class Bomb final : public protocol::test::Filler {
   }
   Presence array(const protocol::Field& f, protocol::MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;
-    const bool isTarget = !inside_ && seen_++ == target_;
+    const bool isTarget = !inside_ && seen_ == target_;
+    if (!inside_) ++seen_;
     if (inside_ && filling_ == Filling::Least) return Presence::Present;
-    if (isTarget) inside_ = found_ = true;
+    if (isTarget) {
+      inside_ = true;
+      found_ = true;
+    }
     const std::size_t count = isTarget ? length_ : 1;
     value.assign(count);
     for (std::size_t i = 0; i < count; ++i) value.visit(i, *this);

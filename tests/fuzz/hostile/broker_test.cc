@@ -352,7 +352,8 @@ TEST_F(HostileClients, MayLeaveInTheMiddleOfAFrame) {
 TEST_F(HostileClients, CannotFillTheMemoryWithResponses) {
   DescribeConfigsRequest request;  // all broker settings; the response is hundreds of times larger
   request.resources.push_back({.resourceType = 4, .resourceName = "1", .configurationKeys = std::nullopt});
-  request.includeSynonyms = request.includeDocumentation = true;
+  request.includeSynonyms = true;
+  request.includeDocumentation = true;
   const Buffer frame = joined(encodeRequest(request, 4, 1, "t").value());
   ASSERT_GT(sendAlone(frame).frame.size(), 20'000U);
   std::vector<std::byte> many;

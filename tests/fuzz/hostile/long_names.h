@@ -78,7 +78,8 @@ class LongNames final : public protocol::test::Filler {
   }
   Presence array(const protocol::Field& f, protocol::MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;
-    const bool isLong = !element_ && lists_++ == shape_.list;
+    const bool isLong = !element_ && lists_ == shape_.list;
+    if (!element_) ++lists_;
     const std::string_view outer = std::exchange(enclosing_, f.name);
     value.assign(isLong ? kElements : 1);
     if (!isLong) value.visit(0, *this);

@@ -181,7 +181,10 @@ class RequestMemory : public testing::Test {
     commitOffsets();
     InitProducerIdResponse producer;
     const InitProducerIdRequest init{.transactionalId = kLongName, .transactionTimeoutMs = 600'000};
-    retry([&] { return (producer = call(init, 4)).errorCode; });
+    retry([&] {
+      producer = call(init, 4);
+      return producer.errorCode;
+    });
     subjects_.producerId = producer.producerId;
     subjects_.producerEpoch = producer.producerEpoch;
     record::BatchBuilder builder;
@@ -205,8 +208,10 @@ class RequestMemory : public testing::Test {
   /// Repeats a call while its coordinator is starting.
   static void retry(const std::function<ErrorCode()>& attempt) {
     const auto deadline = std::chrono::steady_clock::now() + 30s;
-    for (ErrorCode error; (error = attempt()) != ErrorCode::None; std::this_thread::sleep_for(5ms))
+    for (ErrorCode error = attempt(); error != ErrorCode::None; error = attempt()) {
       if (std::chrono::steady_clock::now() > deadline) throw std::runtime_error(Error(error).message());
+      std::this_thread::sleep_for(5ms);
+    }
   }
 
   std::string directory_ = std::filesystem::temp_directory_path() / ("klamm-memory-" + std::to_string(::getpid()));

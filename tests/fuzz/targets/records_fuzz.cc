@@ -11,7 +11,8 @@ void klamm::fuzz::run(BytesView bytes) {
   const bool compresses = (input.byte() & 1U) != 0;
   header.count = input.byte();
   header.lastOffsetDelta = header.count - 1;
-  header.baseTimestamp = header.maxTimestamp = 1'700'000'000'000;
+  header.baseTimestamp = 1'700'000'000'000;
+  header.maxTimestamp = 1'700'000'000'000;
   const BytesView content = input.rest();
 
   std::vector<std::byte> batch(record::BatchHeader::kSize);

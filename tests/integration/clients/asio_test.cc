@@ -232,7 +232,8 @@ TEST_F(OnAsio, AListenerAwaitsItsCommitBeforePartitionsMove) {
   };
   const auto onRevoked = [&](const auto&) { asio::co_spawn(strand, commit(consumer->extendRevocation()), noting()); };
   for (const std::string protocol : {"classic", "consumer"}) {
-    values = outcomes = {};
+    values = {};
+    outcomes = {};
     producer.send(recordOf(protocol)).get();
     producer.send({.topic = protocol, .value = "other topic"}).get();
     consumer.emplace(reading().set("group.protocol", protocol));

@@ -59,7 +59,10 @@ class GroupProtocols : public ClientTest {
     for (int partition = 0; partition < 4; ++partition) fill(topic, 5, partition);
     config.set("enable.auto.commit", "true").set("auto.commit.interval.ms", "3600000");
     Recorded first(config, topic);
-    eventually("the first member reads everything", [&] { return settle({&first}, {4}), first.values.size() == 20; });
+    eventually("the first member reads everything", [&] {
+      settle({&first}, {4});
+      return first.values.size() == 20;
+    });
     Recorded second(config, topic);
     settle({&first, &second}, {2, 2});
     for (const TopicPartition& one : second.consumer.assignment())

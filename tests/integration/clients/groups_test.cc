@@ -201,7 +201,11 @@ TEST_F(GroupsList, ADuplicateInstanceIdFencesTheOlderMember) {
   TextConsumer newer(settings);
   newer.subscribe({topic});
   awaitAssignment(newer, 1);
-  EXPECT_THROW(eventually("the older one is told", [&] { return (void)older.poll(50ms), false; }),
+  EXPECT_THROW(eventually("the older one is told",
+                          [&] {
+                            (void)older.poll(50ms);
+                            return false;
+                          }),
                FencedInstanceIdException);
 }
 
@@ -284,7 +288,12 @@ TEST_F(GroupsList, ASubscribedTopicIsAssignedOnceItIsCreated) {
 TEST_F(GroupsList, PollReportsAnInvalidTopicName) {
   TextConsumer consumer(reading(group_));
   consumer.subscribe({"not/legal"});
-  EXPECT_THROW(eventually("poll tells", [&] { return (void)consumer.poll(100ms), false; }), InvalidTopicException);
+  EXPECT_THROW(eventually("poll tells",
+                          [&] {
+                            (void)consumer.poll(100ms);
+                            return false;
+                          }),
+               InvalidTopicException);
   EXPECT_THROW(consumer.subscribe({""}), IllegalArgumentException);
 }
 
@@ -309,7 +318,11 @@ TEST_F(GroupsList, ASessionTimeoutOutsideTheBrokersRangeIsReported) {
   const std::string topic = makeTopic("session");
   TextConsumer consumer(reading(group_, {{"session.timeout.ms", "100"}, {"heartbeat.interval.ms", "30"}}));
   consumer.subscribe({topic});
-  EXPECT_THROW(eventually("poll tells", [&] { return (void)consumer.poll(100ms), false; }),
+  EXPECT_THROW(eventually("poll tells",
+                          [&] {
+                            (void)consumer.poll(100ms);
+                            return false;
+                          }),
                InvalidSessionTimeoutException);
 }
 

@@ -125,7 +125,8 @@ TEST_F(ProducerErrorsList, AcksOneAndAllWorkWithoutIdempotence) {
   std::int64_t next = 0;
   for (const char* acks : {"1", "all", "-1"}) {
     TextProducer producer(config({{"acks", acks}, {"enable.idempotence", "false"}, {"retries", "0"}}));
-    EXPECT_EQ(producer.send({.topic = topic, .value = acks}).get().offset, next++);
+    EXPECT_EQ(producer.send({.topic = topic, .value = acks}).get().offset, next);
+    ++next;
   }
   EXPECT_THROW(TextProducer(config({{"acks", "1"}, {"enable.idempotence", "true"}})), ConfigException);
 }

@@ -161,7 +161,10 @@ TEST_F(RecordsList, FetchSizesSmallerThanABatchStillMakeProgress) {
   eventually("all 200 records are read", [&] {
     const auto records = consumer.poll(100ms);
     EXPECT_LE(records.count(), 7U);
-    for (const auto& record : records) EXPECT_EQ(record.offset, next++);
+    for (const auto& record : records) {
+      EXPECT_EQ(record.offset, next);
+      ++next;
+    }
     return next == 200;
   });
 }

@@ -109,7 +109,10 @@ TEST_F(ShareGroups, ReadsCommittedRecordsOfAllLeadersPastTheirMarkers) {
     for (int partition = 0; partition < 3; ++partition)
       producer.send({.topic = topic, .partition = partition, .value = value}, nullptr);
     producer.flush();
-    value == "kept" ? producer.commitTransaction() : producer.abortTransaction();
+    if (value == "kept")
+      producer.commitTransaction();
+    else
+      producer.abortTransaction();
   }
   auto consumer = member(topic, {});
   consumer.setAcknowledgementCommitCallback([](const auto&, const Error& error) { EXPECT_FALSE(error) << error; });

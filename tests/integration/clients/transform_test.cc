@@ -91,7 +91,8 @@ TEST_F(Transform, AbortsAndRewindsAfterAFailedRecordAndAfterAnException) {
   const auto transform = [&](const auto& record) {
     copy(*record.value);
     if (record.offset != 1) return;
-    if (++attempt == 1) producer.send({.topic = output, .value = std::string(2000, 'x')}, nullptr);
+    ++attempt;
+    if (attempt == 1) producer.send({.topic = output, .value = std::string(2000, 'x')}, nullptr);
     if (attempt == 2) throw std::range_error("the database is down");
   };
   int aborts = 0;

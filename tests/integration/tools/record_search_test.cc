@@ -65,7 +65,10 @@ TEST_F(RecordSearch, PagesBothWaysPastMarkersAndAbortedRecords) {
       if (commits) committed.emplace_back(std::to_string(n));
     }
     producer.flush();
-    commits ? producer.commitTransaction() : producer.abortTransaction();
+    if (commits)
+      producer.commitTransaction();
+    else
+      producer.abortTransaction();
   }
   search.maxRecords = 7;
   for (const bool isBackward : {true, false}) {

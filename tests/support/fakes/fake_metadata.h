@@ -55,7 +55,8 @@ class FakeMetadata final : public client::Metadata {
     hints.insert(hints.end(), newer.begin(), newer.end());
   }
   std::uint64_t addListener(Listener listener) override {
-    listeners_[++lastListener_] = std::move(listener);
+    ++lastListener_;
+    listeners_[lastListener_] = std::move(listener);
     return lastListener_;
   }
   void removeListener(std::uint64_t id) override { listeners_.erase(id); }

@@ -161,7 +161,11 @@ int FaultyDisk::errorFor(DiskCall call, const std::string& path) {
   if (endAfter_ && *endAfter_ > 0 && call != DiskCall::Read) --*endAfter_;
   if (hasProcessEnded()) return kEnded;
   for (auto planned = planned_.begin(); planned != planned_.end(); ++planned) {
-    if (planned->call != call || !isBelow(path, planned->directory) || planned->after-- > 0) continue;
+    if (planned->call != call || !isBelow(path, planned->directory)) continue;
+    if (planned->after > 0) {
+      --planned->after;
+      continue;
+    }
     planned_.erase(planned);
     return EIO;
   }

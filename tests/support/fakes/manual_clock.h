@@ -12,7 +12,10 @@ class ManualClock final : public Clock {
   ManualClock() = default;
   explicit ManualClock(TimePoint start) : start_(start) {}
 
-  [[nodiscard]] TimePoint now() const noexcept override { return now_ += tick; }
+  [[nodiscard]] TimePoint now() const noexcept override {
+    now_ += tick;
+    return now_;
+  }
   [[nodiscard]] TimePoint coarseNow() const noexcept override { return now_ - coarseLag; }
   [[nodiscard]] BootTime bootTime() const noexcept override { return BootTime(now_.time_since_epoch() + suspended); }
   [[nodiscard]] std::int64_t wallMillis() const noexcept override {

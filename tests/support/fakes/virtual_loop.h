@@ -38,7 +38,8 @@ class VirtualLoop : public net::Loop {
     return true;
   }
   net::TimerId schedule(TimePoint when, net::Task task) override {
-    timers_.emplace(std::pair(when, ++lastTimer_), std::move(task));
+    ++lastTimer_;
+    timers_.emplace(std::pair(when, lastTimer_), std::move(task));
     return lastTimer_;
   }
   void cancel(net::TimerId timer) override {

@@ -22,7 +22,7 @@ namespace {
 
 using test::FaultProxy;
 
-/// A broker behind a proxy. Its topic "calls" has two partitions and contains records. Threading: see CallWorld.
+/// A broker behind a proxy. Its topic "calls" has two partitions and contains records. Threading: see CallEnvironment.
 class ProxiedBroker final : public CallWorld {
  public:
   ProxiedBroker(const std::string& program, const std::string& directory)
@@ -53,7 +53,10 @@ class ProxiedBroker final : public CallWorld {
         condition == Silent || (condition == GoesSilent && changed) || (condition == ComesBack && !changed);
     proxy_.setProfile(condition == Slow ? test::FaultProfile{.delay = Millis(20), .jitter = Millis(20)}
                                         : test::FaultProfile{});
-    proxy_.setMode(down ? FaultProxy::Mode::Refusing : silent ? FaultProxy::Mode::Silent : FaultProxy::Mode::Passing);
+    if (down)
+      proxy_.setMode(FaultProxy::Mode::Refusing);
+    else
+      proxy_.setMode(silent ? FaultProxy::Mode::Silent : FaultProxy::Mode::Passing);
   }
 
  private:

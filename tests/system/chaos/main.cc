@@ -48,7 +48,8 @@ void reportProblems(const klamm::chaos::RunReport& report) {
   constexpr std::size_t kExamples = 5;
   std::map<klamm::chaos::AnomalyKind, std::size_t> counts;
   for (const auto& anomaly : report.anomalies) {
-    if (counts[anomaly.kind]++ < kExamples) say(fmt::format("    {}: {}", toString(anomaly.kind), anomaly.text));
+    ++counts[anomaly.kind];
+    if (counts[anomaly.kind] <= kExamples) say(fmt::format("    {}: {}", toString(anomaly.kind), anomaly.text));
   }
   for (const auto& failure : report.failures) say("    " + failure);
 }

@@ -100,13 +100,14 @@ void ProducerThread::sendOne(TextProducer& producer, std::int64_t sequence) {
   if (payload.key) record.key = *payload.key;
   if (payload.value) record.value = *payload.value;
   log_.sent(id);
-  producer.send(
-      record, [log = &log_, id, sender = std::this_thread::get_id()](const RecordMetadata& sent, const Error& error) {
-        using Kind = SendOutcome::Kind;
-        // An error inside send() means that the record was never accepted.
-        const Kind kind = !error ? Kind::Acked : std::this_thread::get_id() == sender ? Kind::NeverSent : Kind::Unknown;
-        log->completed(id, {kind, sent.partition, sent.offset});
-      });
+  producer.send(record,
+                [log = &log_, id, sender = std::this_thread::get_id()](const RecordMetadata& sent, const Error& error) {
+                  using Kind = SendOutcome::Kind;
+                  // An error inside send() means that the record was never accepted.
+                  Kind kind = Kind::Acked;
+                  if (error) kind = std::this_thread::get_id() == sender ? Kind::NeverSent : Kind::Unknown;
+                  log->completed(id, {kind, sent.partition, sent.offset});
+                });
 }
 
 void ProducerThread::run() {

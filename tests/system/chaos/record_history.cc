@@ -32,7 +32,8 @@ class RecordHistory::Checker {
  private:
   template <class... Args>
   void found(AnomalyKind kind, fmt::format_string<Args...> text, Args&&... args) {
-    if (counts_[kind]++ < limit_) anomalies_.push_back({kind, fmt::format(text, std::forward<Args>(args)...)});
+    ++counts_[kind];
+    if (counts_[kind] <= limit_) anomalies_.push_back({kind, fmt::format(text, std::forward<Args>(args)...)});
   }
 
   void readLog(const Reading& log) {

@@ -134,7 +134,9 @@ Payload payloadOf(const RunPlan& plan, RecordId id) {
   const std::uint64_t draw =
       mixed(plan.seed, static_cast<std::uint64_t>(id.producer), static_cast<std::uint64_t>(id.sequence));
   const std::uint64_t shape = draw % 100;
-  const std::size_t limit = shape < 80 ? 200 : shape < 97 ? 3000 : 20'000;
+  std::size_t limit = 200;
+  if (shape >= 80) limit = 3000;
+  if (shape >= 97) limit = 20'000;
   Payload payload{.idHeader = id.toString()};
   if (draw / 100 % 50 != 0) payload.value = filler(draw / 5000 % limit, draw);
   const std::uint64_t how = (draw >> 40) % 4;

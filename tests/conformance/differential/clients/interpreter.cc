@@ -269,7 +269,10 @@ class ConsumerCalls {
 
   ConsumerOptions<Text, Text> optionsFor(bool isStrict, const Words& settings) const {
     ConsumerOptions<Text, Text> options;
-    if (isStrict) options.keyDeserializer = options.valueDeserializer = strict_;
+    if (isStrict) {
+      options.keyDeserializer = strict_;
+      options.valueDeserializer = strict_;
+    }
     if (std::count(settings.begin(), settings.end(), "partition.assignment.strategy=modulo") > 0)
       options.assignors = {std::make_shared<ModuloAssignor>()};
     return options;
@@ -290,7 +293,7 @@ class ConsumerCalls {
       return;
     }
     if (verb == "keepGroupMetadata") {
-      static_cast<void>(kept_ = consumer_.groupMetadata());
+      kept_ = consumer_.groupMetadata();
       return;
     }
     if (verb == "unsubscribe") {

@@ -49,8 +49,10 @@ bool usesPattern(const Described& group) {
 
 /// Gives a placeholder to an id that a consumer group has generated.
 void aliasMember(Peer& peer, const Member& who, const std::string& id) {
-  if (id.size() == kGeneratedIdLength && id != who.id(peer))
-    peer.alias(id, fmt::format("{}-id{}", who.name, ++peer.numbers[who.key("ids")]));
+  if (id.size() == kGeneratedIdLength && id != who.id(peer)) {
+    const auto number = ++peer.numbers[who.key("ids")];
+    peer.alias(id, fmt::format("{}-id{}", who.name, number));
+  }
 }
 
 void sortPartitions(Peer& peer, Json& assignment) {
@@ -108,16 +110,13 @@ struct BeatPlan {
   Flaw flaw = {};
 
   [[nodiscard]] std::string text() const {
+    const char* fields = subscribes ? "subscription" : "fields only to join";
+    if (isFull) fields = "all fields";
+    const char* patternText = "";
+    if (hasPattern) patternText = *hasPattern ? "the pattern, " : "no pattern, ";
     return fmt::format(
         "{} sends ConsumerGroupHeartbeat v{} to {} (epoch {}, {}, topics {}, {}assignor {}, owns {}{}{}){}{}",
-        who.text(), version, who.group, epoch ? std::to_string(*epoch) : "as known",
-        isFull       ? "all fields"
-        : subscribes ? "subscription"
-                     : "fields only to join",
-        topics,
-        !hasPattern   ? ""
-        : *hasPattern ? "the pattern, "
-                      : "no pattern, ",
+        who.text(), version, who.group, epoch ? std::to_string(*epoch) : "as known", fields, topics, patternText,
         assignor.value_or("null"), kClaims.at(static_cast<std::size_t>(claim)), omitsInstance ? ", no instance id" : "",
         flaw.text, textOf(identity), losesResponse ? "; the response is lost" : "");
   }
@@ -222,7 +221,8 @@ Buffer subscriptionOf(Peer& peer, const Member& who, const Words& topics, Claim 
   if (topics.size() == 2) subscription.rackId = "rack";
   // With unchanged metadata, only the leader's join starts a rebalance. After a downgrade, any member may be the
   // leader.
-  subscription.userData = Buffer::copyOf(std::to_string(++peer.numbers["joins"]));
+  const auto joins = ++peer.numbers["joins"];
+  subscription.userData = Buffer::copyOf(std::to_string(joins));
   return *protocol::encodeVersioned(subscription, version);
 }
 
@@ -254,7 +254,8 @@ bool downgradesEarly(const Described& group, const Member& who) {
 /// Sends the request in a transaction, and fetches the group's offsets before the transaction ends.
 void transact(Peer& peer, protocol::TxnOffsetCommitRequest request, std::int16_t version, bool commits) {
   const auto producer = initProducer(peer);
-  const std::string id = request.transactionalId = peer.name("writer");
+  const std::string id = peer.name("writer");
+  request.transactionalId = id;
   request.producerId = producer.producerId;
   request.producerEpoch = producer.producerEpoch;
   const bool addsImplicitly = version >= 5;
@@ -296,7 +297,8 @@ class ConsumerSteps final : public GroupSteps {
                true}};
     const bool migrates = chance_.percent(65);
     for (int phase = 0; phase < 4; ++phase) {
-      classicPercent_ = !migrates ? 3 : phase % 2 == 0 ? 85 : 30;
+      const int percentInMigration = phase % 2 == 0 ? 85 : 30;
+      classicPercent_ = migrates ? percentInMigration : 3;
       for (auto left = chance_.between(5, 20); left > 0; --left) addSteps();
       if (phase == 1 && chance_.percent(2)) steps_.push_back(restartIfSettled());
       if (migrates && phase % 2 == 1) addRetreat();
@@ -325,7 +327,12 @@ class ConsumerSteps final : public GroupSteps {
     }
     const std::size_t kind = chance_.weighted({55, 20, 17, 8});
     if (kind > 0) {
-      steps_.push_back(kind == 1 ? sync() : kind == 2 ? heartbeat() : leave());
+      if (kind == 1)
+        steps_.push_back(sync());
+      else if (kind == 2)
+        steps_.push_back(heartbeat());
+      else
+        steps_.push_back(leave());
       return;
     }
     const Member who = member();
@@ -391,7 +398,10 @@ class ConsumerSteps final : public GroupSteps {
   std::size_t metadataSize() override { return 4; }  // see docs/deviations.md
 
   Words topicsOf(const Member& who) {
-    if (theme_ == Theme::Uniform) return {who.name == "a" ? "t1" : who.name == "b" ? "t2" : "unknown"};
+    if (theme_ == Theme::Uniform) {
+      if (who.name == "a") return {"t1"};
+      return {who.name == "b" ? "t2" : "unknown"};
+    }
     return chance_.oneOf<Words>({{"t1"}, {"t1"}, {"t1"}, {"t1"}, {"t2", "t1"}, {"t2", "t1"}, {"t2"}, {"unknown"}, {}});
   }
   Claim claim() { return static_cast<Claim>(chance_.weighted({58, 20, 15, 7})); }

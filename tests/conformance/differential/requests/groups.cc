@@ -126,7 +126,9 @@ std::string idOf(const Peer& peer, const Member& member, Identity identity) {
 std::int32_t generationOf(const Peer& peer, const Member& member, Identity identity) {
   const auto generation = static_cast<std::int32_t>(peer.number(member.key("generation"), -1));
   if (identity == Identity::NoGeneration) return -1;
-  return generation + (identity == Identity::NextGeneration ? 1 : identity == Identity::OldGeneration ? -1 : 0);
+  if (identity == Identity::NextGeneration) return generation + 1;
+  if (identity == Identity::OldGeneration) return generation - 1;
+  return generation;
 }
 
 Step GroupSteps::restart() {
@@ -250,7 +252,9 @@ Step GroupSteps::syncOf(const Member& who) {
         const std::string id = who.id(peer);
         if (assigns && id == peer.word(fmt::format("leader {} {}", who.group, request.generationId))) {
           const std::string members = peer.word("members " + who.group);
-          for (std::size_t at = 0, end = 0; (end = members.find('\n', at)) != std::string::npos; at = end + 1) {
+          for (std::size_t at = 0, end = 0;; at = end + 1) {
+            end = members.find('\n', at);
+            if (end == std::string::npos) break;
             auto& assignment = request.assignments.emplace_back();
             assignment.memberId = members.substr(at, end - at);
             const std::string share = peer.word("share " + assignment.memberId);
@@ -395,7 +399,8 @@ Step GroupSteps::describe() {
                       [&peer](const protocol::DescribeGroupsResponse& response, Json& json) {
                         Json& members = json["groups"][0]["members"];
                         for (std::size_t i = 0; const auto& member : response.groups.front().members) {
-                          Json& assignment = members[i++]["memberAssignment"];
+                          Json& assignment = members[i]["memberAssignment"];
+                          ++i;
                           (void)readAssignment(peer, member.memberAssignment, assignment);
                           // After a downgrade, these differ until the group has rebalanced: see docs/deviations.md.
                           if (assignment.is_object() && response.groups.front().groupState != "Stable")

@@ -121,7 +121,8 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
   };
   while (run < arguments.runs && differences < arguments.most) {
     if (arguments.seconds > 0 && systemClock().now() - start >= std::chrono::seconds(arguments.seconds)) break;
-    const std::uint64_t seed = arguments.seed + run++;
+    const std::uint64_t seed = arguments.seed + run;
+    ++run;
     const auto random = klamm::seededRandom(seed);
     const std::vector<Step> sequence = suite.makeSteps(*random);
     if (arguments.verbose)

@@ -55,7 +55,7 @@ class Peer {
   template <class Request>
   using Look = std::function<void(const typename Request::Response&, Json&)>;
 
-  /// Sends a request whose response is compared. The response may arrive during a later step. `look` receives the
+  /// Sends a request whose response is compared. The response may arrive during a later step. `hook` receives the
   /// response and its JSON form, and may modify the JSON. The connection's name is the client id.
   template <class Request>
   void send(const std::string& connection, const Request& request, std::int16_t version, Look<Request> look = {}) {

@@ -49,7 +49,8 @@ Verdict checkResponse(const Suite& suite, const std::map<Peer::Label, Json>& our
 }  // namespace
 
 Outcome Runner::run(const Suite& suite, const std::vector<Step>& steps) {
-  const std::string prefix = prefix_ + "-" + std::to_string(++runs_) + "-";
+  ++runs_;
+  const std::string prefix = prefix_ + "-" + std::to_string(runs_) + "-";
   Peer ours(ours_, &ours_ == &kafka_ ? "twin-" + prefix : prefix);
   Peer kafka(kafka_, prefix);
   Outcome outcome;

@@ -87,10 +87,10 @@ protocol::FetchRequest requestOf(const FetchPlan& plan, const Peer& peer) {
   const auto id = static_cast<std::int32_t>(peer.number("session " + plan.session, 0));
   const auto epoch = static_cast<std::int32_t>(peer.number("epoch " + plan.session, 0));
   request.sessionId = plan.kind == Kind::UnknownSession ? 12345 : id;
-  request.sessionEpoch = plan.kind == Kind::Full         ? 0
-                         : plan.kind == Kind::Last       ? -1
-                         : plan.kind == Kind::WrongEpoch ? epoch + 2
-                                                         : epoch;
+  request.sessionEpoch = epoch;
+  if (plan.kind == Kind::Full) request.sessionEpoch = 0;
+  if (plan.kind == Kind::Last) request.sessionEpoch = -1;
+  if (plan.kind == Kind::WrongEpoch) request.sessionEpoch = epoch + 2;
   for (const Wanted& one : plan.wanted) {
     auto& out = topicIn(request.topics, peer, one.place.topic).partitions.emplace_back();
     out.partition = one.place.partition;
@@ -176,7 +176,8 @@ void learn(Peer& peer, const FetchPlan& plan, const protocol::FetchResponse& res
   std::int64_t& epoch = peer.numbers["epoch " + plan.session];
   if (response.sessionId != 0) json["sessionId"] = id == response.sessionId ? "the same" : "a new one";
   if (response.errorCode != ErrorCode::None || response.sessionId == 0) {
-    id = epoch = 0;
+    id = 0;
+    epoch = 0;
   } else {
     epoch = id == response.sessionId && plan.kind != Kind::Full ? epoch + 1 : 1;
     id = response.sessionId;
@@ -242,7 +243,8 @@ class SessionSteps {
     plan.kind = kinds[chance_.weighted({80, 10, 3, 4, 3})];
     // Keep a session on one side of v12. From v12 on it tracks last fetched epochs, and older responses cannot report a
     // diverging epoch.
-    plan.version = chance_.percent(90) ? version_ : version_ < 12 ? chance_.version(7, 11) : chance_.version(12, 18);
+    plan.version = version_;
+    if (!chance_.percent(90)) plan.version = version_ < 12 ? chance_.version(7, 11) : chance_.version(12, 18);
     const std::int64_t count = chance_.between(0, plan.kind == Kind::Incremental ? 2 : 4);
     for (std::int64_t i = 0; i < count; ++i) plan.wanted.push_back(wanted());
     if (chance_.percent(15)) plan.forgotten.push_back(place());

@@ -133,7 +133,8 @@ void awaitChange(Peer& peer, const Change& change) {
   const Resource marker{kGroupResource, "marker"};
   const std::string key = "errors.deadletterqueue.topic.name";
   for (int round = 0; round < (change.resource.type == kBrokerResource ? 2 : 1); ++round) {
-    const std::string value = std::to_string(++peer.numbers["marker"]);
+    const auto markerNumber = ++peer.numbers["marker"];
+    const std::string value = std::to_string(markerNumber);
     (void)submit(peer, {.resource = marker, .edits = {{key, kSet, value}}}, false);
     for (int tries = 0; describe(peer, {marker}, {key}).at(0).configs.at(0).value != value; ++tries) {
       if (tries == 10'000) throw std::runtime_error(peer.broker() + " did not apply a change");
@@ -291,7 +292,8 @@ class SettingsSequence {
 
   /// A resource inherits from the lower levels.
   static int levelOf(const Change& change) {
-    return change.resource.type != kBrokerResource ? 2 : change.resource.word.empty() ? 0 : 1;
+    if (change.resource.type != kBrokerResource) return 2;
+    return change.resource.word.empty() ? 0 : 1;
   }
 
   void add(const Change& change) {

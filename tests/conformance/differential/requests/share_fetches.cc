@@ -80,7 +80,8 @@ std::set<std::int64_t>& heldBy(Peer& peer, const std::string& member, std::int32
 Ranges rangesFor(Peer& peer, const SharePlan& plan) {
   Ranges ranges;
   for (std::int64_t rank = -plan.skipped - 1; const std::int64_t offset : heldBy(peer, plan.owner, plan.partition)) {
-    if (++rank < 0 || rank >= plan.count) continue;
+    ++rank;
+    if (rank < 0 || rank >= plan.count) continue;
     if (ranges.empty() || ranges.back().lastOffset != offset - 1) ranges.push_back({offset, offset, {}});
     ranges.back().lastOffset = offset;
     auto& types = ranges.back().acknowledgeTypes;
@@ -325,8 +326,10 @@ class ShareFetchSteps {
           static_cast<std::int8_t>(chance_.weighted({1, 7, theme_ == Theme::Releases ? 80U : 7U, 2, 2})));
     if (chance_.percent(15)) plan.flaw = static_cast<std::size_t>(chance_.between(1, std::ssize(kRangeFlaws) - 1));
     // A fetch races with the state write that makes its own request's records or locks available.
-    if (plan.has(kRelease) || theme_ == Theme::FewLocks || (plan.has(kRenew) && chance_.percent(80)))
-      plan.maxRecords = plan.maxBytes = 0;
+    if (plan.has(kRelease) || theme_ == Theme::FewLocks || (plan.has(kRenew) && chance_.percent(80))) {
+      plan.maxRecords = 0;
+      plan.maxBytes = 0;
+    }
   }
 
   Step changeLog() {

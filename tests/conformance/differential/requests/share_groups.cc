@@ -112,8 +112,12 @@ class ShareGroupSteps final : public GroupSteps {
                              },
                              true}};
     for (int phase = 0; phase < 2; ++phase) {
-      for (auto left = chance_.between(10, 25); left > 0; --left)
-        steps.push_back(chance_.percent(55) ? beat() : chance_.percent(70) ? admin() : foreign());
+      for (auto left = chance_.between(10, 25); left > 0; --left) {
+        if (chance_.percent(55))
+          steps.push_back(beat());
+        else
+          steps.push_back(chance_.percent(70) ? admin() : foreign());
+      }
       for (const char* name : {"a", "b", "c"}) steps.push_back(departure({"g1", name}));
       for (auto left = chance_.between(2, 10); left > 0; --left)
         steps.push_back(chance_.percent(80) ? admin() : foreign());
@@ -248,7 +252,8 @@ class ShareGroupSteps final : public GroupSteps {
     const bool grows = chance_.percent(50);
     return {grows ? "t2 gets another partition" : "t2 is deleted and created again", [=](Peer& peer) {
               if (grows) {
-                const auto count = static_cast<std::int32_t>(++peer.numbers["topic t2"]);
+                ++peer.numbers["topic t2"];
+                const auto count = static_cast<std::int32_t>(peer.numbers["topic t2"]);
                 compareCall(peer, protocol::CreatePartitionsRequest{{{peer.name("t2"), count, std::nullopt}}, 10'000},
                             3);
               } else {

@@ -67,7 +67,10 @@ class Chance {
     for (const std::uint64_t weight : weights) sum += weight;
     std::uint64_t left = random_.below(sum);
     std::size_t at = 0;
-    while (left >= weights[at]) left -= weights[at++];
+    while (left >= weights[at]) {
+      left -= weights[at];
+      ++at;
+    }
     return at;
   }
 

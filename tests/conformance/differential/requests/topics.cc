@@ -92,7 +92,10 @@ void deleteTopics(Peer& peer) {
 }
 
 // Apache Kafka's coordinators learn of a change after its partitions do, but before they learn of the next one.
-void awaitMetadata(Peer& peer) { createTopic(peer, "later" + std::to_string(++peer.numbers["barriers"]), 1); }
+void awaitMetadata(Peer& peer) {
+  const auto number = ++peer.numbers["barriers"];
+  createTopic(peer, "later" + std::to_string(number), 1);
+}
 
 protocol::InitProducerIdResponse initProducer(Peer& peer) {
   protocol::InitProducerIdResponse producer;

@@ -212,7 +212,10 @@ TEST_F(ControllerVersions, AclsAndEnvelopes) {
 
 TEST_F(ControllerVersions, ThisFileCoversEveryAdvertisedApi) {
   const auto versions = sendAll<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
-    if (version >= 3) request.clientSoftwareName = request.clientSoftwareVersion = "1";
+    if (version >= 3) {
+      request.clientSoftwareName = "1";
+      request.clientSoftwareVersion = "1";
+    }
   });
   std::set<ApiKey> announced;
   for (const auto& api : versions.apiKeys) announced.insert(static_cast<ApiKey>(api.apiKey));

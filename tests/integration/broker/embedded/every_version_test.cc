@@ -270,7 +270,8 @@ TEST_F(EveryVersion, OfAdminApis) {
   const auto created = sendAll<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     topic.name = "made" + std::to_string(version);
-    topic.numPartitions = topic.replicationFactor = 1;
+    topic.numPartitions = 1;
+    topic.replicationFactor = 1;
   });
   EXPECT_EQ(created.topics.at(0).errorCode, ErrorCode::None);
   const auto grown = sendAll<CreatePartitionsRequest>([](CreatePartitionsRequest& request, std::int16_t version) {
@@ -332,13 +333,20 @@ TEST_F(EveryVersion, OfGroups) {
   EXPECT_EQ(found.coordinators.at(0).errorCode, ErrorCode::None);
   sendAll<JoinGroupRequest>([](JoinGroupRequest& request, std::int16_t) {
     request.groupId = "g";
-    request.sessionTimeoutMs = request.rebalanceTimeoutMs = 6000;
+    request.sessionTimeoutMs = 6000;
+    request.rebalanceTimeoutMs = 6000;
     request.protocolType = "consumer";
     request.memberId = "nobody";
     request.protocols.emplace_back().name = "range";
   });
-  sendAll<SyncGroupRequest>([](SyncGroupRequest& request, std::int16_t) { request.groupId = request.memberId = "g"; });
-  sendAll<HeartbeatRequest>([](HeartbeatRequest& request, std::int16_t) { request.groupId = request.memberId = "g"; });
+  sendAll<SyncGroupRequest>([](SyncGroupRequest& request, std::int16_t) {
+    request.groupId = "g";
+    request.memberId = "g";
+  });
+  sendAll<HeartbeatRequest>([](HeartbeatRequest& request, std::int16_t) {
+    request.groupId = "g";
+    request.memberId = "g";
+  });
   sendAll<LeaveGroupRequest>([](LeaveGroupRequest& request, std::int16_t version) {
     request.groupId = "g";
     if (version >= 3)
@@ -475,7 +483,10 @@ TEST_F(EveryVersion, OfSaslIsRejectedOnAPlainListener) {
 TEST_F(EveryVersion, ThisFileCoversEveryAdvertisedApi) {
   std::set<ApiKey> announced;
   const auto versions = sendAll<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
-    if (version >= 3) request.clientSoftwareName = request.clientSoftwareVersion = "1";
+    if (version >= 3) {
+      request.clientSoftwareName = "1";
+      request.clientSoftwareVersion = "1";
+    }
   });
   for (const auto& api : versions.apiKeys) announced.insert(static_cast<ApiKey>(api.apiKey));
   EXPECT_EQ(announced, kSentApis);

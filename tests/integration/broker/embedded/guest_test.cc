@@ -31,7 +31,11 @@ class FewDescriptors {
     rlimit few = before_;
     few.rlim_cur = 200;
     ::setrlimit(RLIMIT_NOFILE, &few);
-    for (int fd; (fd = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;) taken_.push_back(fd);
+    while (true) {
+      const int fd = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
+      if (fd < 0) break;
+      taken_.push_back(fd);
+    }
     for (std::size_t i = 0; i < spare && !taken_.empty(); ++i) {
       ::close(taken_.back());
       taken_.pop_back();

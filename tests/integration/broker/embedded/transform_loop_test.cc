@@ -25,7 +25,8 @@ class TransformInGroup : public testing::Test {
     consumer.subscribe({"in"});
     options.retryBackoff = 1ms;
     options.onCommit = [&](std::size_t copied) {
-      if ((count -= copied) == 0) consumer.wakeup();
+      count -= copied;
+      if (count == 0) consumer.wakeup();
     };
     const auto forward = [&](const auto& record) { producer.send({.topic = "out", .value = record.value}, nullptr); };
     consumeTransformProduce(consumer, producer, forward, options);

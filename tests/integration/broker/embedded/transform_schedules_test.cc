@@ -148,7 +148,8 @@ class Schedule {
   void visit(const Text& place, const Text& value) {
     if (place != cellText(row_, "in")) return;
     if (std::ranges::count(row_.find("at")->items, value, &JsonTree::text) == 0) return;
-    if (++visits_[value] > number("times", 1)) return;
+    ++visits_[value];
+    if (visits_[value] > number("times", 1)) return;
     if (const JsonTree* faults = row_.find("faults")) cluster_.runScenario(faults->text);
     if (const JsonTree* action = row_.find("do")) act(action->text);
     if (const JsonTree* error = row_.find("raise")) throwNamed(error->text);

@@ -39,7 +39,8 @@ TEST(Explore, AbortsTheTransactionOfAFailedStartAndKeepsOldRecords) {
   int starts = 0;
   const auto pay = [&](const TestRun& run) {
     Config config = run.kafka.clientConfig().set("transaction.timeout.ms", "900000");
-    Producer<std::string, std::string> producer(config.set("transactional.id", std::to_string(++starts)));
+    const int start = ++starts;
+    Producer<std::string, std::string> producer(config.set("transactional.id", std::to_string(start)));
     producer.initTransactions();
     producer.beginTransaction();
     (void)producer.send({.topic = "paid", .value = "10"}).get();

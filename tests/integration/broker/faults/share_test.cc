@@ -368,7 +368,9 @@ TEST(ShareFaults, TheExplorerFindsAJobThatRunsTwice) {
   };
   const auto work = [&](const TestRun& run) {
     Worker worker = startWorker(run.kafka);
-    while (!take(worker).empty() && ++runs > 0 && commit(worker) != ErrorCode::None) {
+    while (!take(worker).empty()) {
+      ++runs;
+      if (commit(worker) == ErrorCode::None) break;
     }
   };
   ExploreOptions options{

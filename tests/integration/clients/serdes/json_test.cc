@@ -35,7 +35,10 @@ struct JsonSerdes : SerdesTest {
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
     pthread_attr_setstacksize(&attributes, std::size_t{kIsSanitized ? 2048 : 512} * 1024);
-    const auto start = [](void* call) -> void* { return (*static_cast<decltype(run)*>(call))(), nullptr; };
+    const auto start = [](void* call) -> void* {
+      (*static_cast<decltype(run)*>(call))();
+      return nullptr;
+    };
     pthread_t thread;
     ASSERT_EQ(pthread_create(&thread, &attributes, start, &run), 0);
     pthread_join(thread, nullptr);

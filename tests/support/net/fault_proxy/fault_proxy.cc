@@ -161,7 +161,8 @@ class FaultProxy::Link {
 
 FaultProxy::FaultProxy(const FaultProxyOptions& options)
     : options_(options), upstreamPort_(options.upstreamPort), port_(options.port) {
-  current_.profile = orders_.profile = options.profile;
+  current_.profile = options.profile;
+  orders_.profile = options.profile;
   current_.mode = Mode::Refusing;
   changeMode(Mode::Passing);
   thread_ = std::thread([this] { run(); });

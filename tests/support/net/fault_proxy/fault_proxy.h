@@ -80,7 +80,7 @@ class FaultProxy {
   bool takeOrders();
   void changeMode(Mode mode);
   void accept();
-  /// Changes the orders and waits until the proxy's thread has applied them.
+  /// Changes the controls and waits until the proxy's thread has applied them.
   void give(const std::function<void(Orders&)>& change);
 
   const FaultProxyOptions options_;
@@ -91,7 +91,7 @@ class FaultProxy {
   mutable Mutex mutex_;
   CondVar obeyed_;
   Orders orders_ KLAMM_GUARDED_BY(mutex_);
-  std::uint64_t given_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< number of orders given so far
+  std::uint64_t given_ KLAMM_GUARDED_BY(mutex_) = 0;
   std::uint64_t done_ KLAMM_GUARDED_BY(mutex_) = 0;
   FaultCounts counts_ KLAMM_GUARDED_BY(mutex_);
 

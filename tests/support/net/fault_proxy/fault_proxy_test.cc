@@ -91,7 +91,7 @@ TEST_F(FaultProxyTest, CutsInsideAFrameAndCountsIt) {
   storeBigEndian<std::int32_t>(reinterpret_cast<std::byte*>(frame.data()), 100);
   send(client, frame);
   std::string got;
-  for (std::string part; !(part = receive(server)).empty();) got += part;
+  for (std::string part = receive(server); !part.empty(); part = receive(server)) got += part;
   EXPECT_LT(got.size(), frame.size());
   EXPECT_EQ(got, frame.substr(0, got.size()));
   EXPECT_EQ(proxy_.counts().cuts, 1U);

@@ -33,7 +33,10 @@ void FaultyPipe::beginFrame(std::uint64_t begin, std::uint64_t length) {
   const bool blackHole = hits(profile_.blackHole);
   const std::uint64_t at = begin + random_->below(length);
   if (cut || reset || blackHole) {
-    frame.fault = cut ? Fault::Cut : reset ? Fault::Reset : Fault::BlackHole;
+    if (cut)
+      frame.fault = Fault::Cut;
+    else
+      frame.fault = reset ? Fault::Reset : Fault::BlackHole;
     frame.faultAt = at;
   }
   frames_.push_back(frame);
@@ -73,7 +76,8 @@ void FaultyPipe::fallSilent() {
   silent_ = true;
   chunks_.clear();
   frames_.clear();
-  offset_ = held_ = 0;
+  offset_ = 0;
+  held_ = 0;
 }
 
 std::size_t FaultyPipe::pieceAt(std::size_t limit) {
