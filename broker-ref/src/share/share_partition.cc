@@ -28,6 +28,12 @@ struct SharePartition::Acquisition {
   std::int64_t count = 0;
   std::vector<AcquiredRecords> ranges = {};
 
+  [[nodiscard]] std::int64_t missing() const { return maxRecords - count; }
+  /// Returns how many records that were never delivered should form the next batch.
+  [[nodiscard]] std::int64_t nextBatchSize() const {
+    if (request.isRecordLimit) return missing();
+    return std::clamp<std::int64_t>(request.batchSize, 1, missing());
+  }
   /// The ranges of two batches stay separate, so that a client can tell the batches apart.
   void add(OffsetRange offsets, std::int16_t deliveries, bool continuesBatch) {
     count += offsets.end - offsets.first;
@@ -47,13 +53,13 @@ std::int64_t SharePartition::endOf(Ranges::const_iterator range) const {
   return next == ranges_.end() ? INT64_MAX : next->first;
 }
 
-std::int64_t SharePartition::nextStart() const {
+std::int64_t SharePartition::nextStartOffset() const {
   const auto isOpen = [](const auto& range) { return !range.second.isDone(); };
   return std::ranges::find_if(ranges_, isOpen)->first;
 }
 
 SharePartition::Ranges::iterator SharePartition::rangeAt(std::int64_t offset) {
-  return std::prev(ranges_.upper_bound(std::max(offset, start())));
+  return std::prev(ranges_.upper_bound(std::max(offset, startOffset())));
 }
 
 SharePartition::Ranges::iterator SharePartition::split(std::int64_t offset) {
@@ -73,10 +79,10 @@ void SharePartition::forEachIn(OffsetRange offsets, Visit visit) {
 void SharePartition::checkInvariants() const {
   KLAMM_CHECK(isFree(ranges_.rbegin()->second));  // the searches stop at this range
   for (const auto& [first, range] : ranges_) {
-    KLAMM_CHECK(range.outcome <= range.change && range.change <= lastChange_);
+    KLAMM_CHECK(range.lastOutcome <= range.lastChange && range.lastChange <= lastChange_);
     KLAMM_CHECK(first >= firstFree_ || !isFree(range));
     if (range.state != RecordState::Acquired) continue;
-    KLAMM_CHECK(range.change <= lastStored_);  // or the next write would store a lock
+    KLAMM_CHECK(range.lastChange <= lastStored_);  // or the next write would store a lock
     KLAMM_CHECK(range.deliveries > 0 && range.lockedUntil >= nextExpiry_);
     KLAMM_CHECK(range.batch.first <= first && first < range.batch.end);
   }
@@ -84,11 +90,11 @@ void SharePartition::checkInvariants() const {
 
 // --- loading ---------------------------------------------------------------------------------------------------------
 
-SharePartition::SharePartition(const ShareSettings& settings, const StoredState& stored, std::int64_t startOffset)
+SharePartition::SharePartition(const ShareSettings& settings, const StoredState& stored, std::int64_t firstOffset)
     : settings_(settings), stateEpoch_(stored.stateEpoch), storedStart_(stored.startOffset) {
-  ranges_.emplace(std::clamp<std::int64_t>(startOffset, 0, log::kMaxOffset), Range());
+  ranges_.emplace(std::clamp<std::int64_t>(firstOffset, 0, log::kMaxOffset), Range());
   for (const auto& batch : stored.stateBatches) {
-    const OffsetRange offsets{.first = std::max(batch.firstOffset, start()),
+    const OffsetRange offsets{.first = std::max(batch.firstOffset, startOffset()),
                               .end = std::min(batch.lastOffset, log::kMaxOffset) + 1};
     const auto deliveries = std::clamp<std::int16_t>(batch.deliveryCount, 0, INT16_MAX - 1);
     const Range loaded{.state = loadedState(batch.deliveryState),
@@ -98,12 +104,13 @@ SharePartition::SharePartition(const ShareSettings& settings, const StoredState&
                        .wasRejected = deliveries < settings_.deliveryLimit};
     forEachIn(offsets, [&](Range& range) { range = loaded; });
   }
-  if (nextStart() > storedStart_) ++lastChange_;
+  if (nextStartOffset() > storedStart_) ++lastChange_;
   checkInvariants();
 }
 
 bool SharePartition::continues(const StoredState& stored) const {
-  return stored.stateEpoch == stateEpoch_ && stored.startOffset >= storedStart_ && stored.startOffset <= nextStart();
+  return stored.stateEpoch == stateEpoch_ && stored.startOffset >= storedStart_ &&
+         stored.startOffset <= nextStartOffset();
 }
 
 // --- acquiring -------------------------------------------------------------------------------------------------------
@@ -116,14 +123,14 @@ OffsetRange SharePartition::nextOffsets(std::int64_t maxRecords) {
 
   OffsetRange offsets{.first = firstFree_, .end = firstFree_};
   std::int64_t missing = maxRecords;
-  for (; range->first != tail() && missing > 0; ++range) {
+  for (; range->first != tailOffset() && missing > 0; ++range) {
     if (!isFree(range->second)) continue;
     const std::int64_t count = std::min(missing, endOf(range) - range->first);
     missing -= count;
     offsets.end = std::max(range->first + count, range->second.batch.end);
   }
-  const std::int64_t newRecords = std::min(missing, roomInWindow());
-  if (newRecords > 0) offsets.end = tail() + newRecords;
+  const std::int64_t newRecords = std::min(missing, windowCapacity());
+  if (newRecords > 0) offsets.end = tailOffset() + newRecords;
   return offsets;
 }
 
@@ -150,22 +157,18 @@ void SharePartition::skipGapsAndAborted(std::span<const LogBatch> batches, std::
 
 std::vector<AcquiredRecords> SharePartition::acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
                                                      Millis now) {
-  Acquisition acquisition{.request = request, .now = now, .maxRecords = request.maxRecords};
-  std::int64_t end = batches.back().end;
-  if (const std::int64_t room = roomInWindow(); room > 0)
-    acquisition.maxRecords = std::min(request.maxRecords, room);
-  else
-    end = std::min(end, tail());  // a full window admits no new batch
+  // A full window admits no new batch, but its own records may come again.
+  const std::int64_t capacity = windowCapacity();
+  const bool isWindowFull = capacity <= 0;
+  const std::int64_t end = isWindowFull ? std::min(batches.back().end, tailOffset()) : batches.back().end;
+  const std::int64_t maxRecords = isWindowFull ? request.maxRecords : std::min(request.maxRecords, capacity);
   skipGapsAndAborted(batches, end);
 
-  for (auto range = rangeAt(firstFree_); range->first < end && acquisition.count < acquisition.maxRecords; ++range) {
+  Acquisition acquisition{.request = request, .now = now, .maxRecords = maxRecords};
+  for (auto range = rangeAt(firstFree_); range->first < end && acquisition.missing() > 0; ++range) {
     if (!isFree(range->second)) continue;
-    if (range->second.batch.empty()) {
-      const std::int64_t missing = acquisition.maxRecords - acquisition.count;
-      const std::int64_t size =
-          request.isRecordLimit ? missing : std::clamp<std::int64_t>(request.batchSize, 1, missing);
-      formBatch(range, std::min(range->first + size, end), batches);
-    }
+    const bool isNew = range->second.batch.empty();
+    if (isNew) formBatch(range, std::min(range->first + acquisition.nextBatchSize(), end), batches);
     const std::int64_t batchEnd = std::min(end, range->second.batch.end);
     if (hasThrottledRecords(range, batchEnd)) {  // such a batch is not delivered with another
       if (acquisition.count == 0) acquireBatch(range, batchEnd, acquisition);
@@ -203,18 +206,19 @@ std::int64_t SharePartition::throttledDeliverySize(const Range& range) const {
   return std::max<std::int64_t>(batchSize >> halvings, 1);
 }
 
-/// A record that crashes its consumer uses up the deliveries of its neighbours too. So late deliveries halve each time,
-/// and the last one is the only record of its response.
+/// A record that crashes its consumer uses up the deliveries of its neighbours too. So each throttled delivery
+/// is half as large as the previous one, and the last delivery is the only record of its response.
 void SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition) {
   const std::int64_t countBefore = acquisition.count;
+  // The highest count that this batch may reach. Without a record limit, a batch may exceed maxRecords.
   std::int64_t limit = acquisition.request.isRecordLimit ? acquisition.maxRecords : INT64_MAX;
   bool hasSeenThrottled = false;
   for (; range->first < end; ++range) {
-    auto& [first, records] = *range;
+    const auto& [first, records] = *range;
     if (!isFree(records)) continue;
     if (isLastDelivery(records)) limit = acquisition.request.isFirst ? 1 : 0;
     if (records.deliveries >= throttleThreshold() && !hasSeenThrottled) {
-      // As in Kafka, only the first late record sets a limit, and only one that the fetch has not reached yet.
+      // As in Kafka, only the first throttled record sets a limit, and only one that the fetch has not reached yet.
       hasSeenThrottled = true;
       const std::int64_t size = throttledDeliverySize(records);
       if (size > acquisition.count) limit = std::min(limit, size);
@@ -223,14 +227,20 @@ void SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, Acqu
     const std::int64_t count = std::min(available, limit - acquisition.count);
     if (count <= 0) return;
 
-    split(first + count);
-    kRecordStates.move(records.state, RecordState::Acquired);
-    records.member = acquisition.request.member;
-    ++records.deliveries;
-    lock(records, acquisition.now);
+    acquireRange(range, count, acquisition);
     const bool continuesBatch = acquisition.count > countBefore;
     acquisition.add({.first = first, .end = first + count}, records.deliveries, continuesBatch);
   }
+}
+
+void SharePartition::acquireRange(Ranges::iterator range, std::int64_t count, const Acquisition& acquisition) {
+  auto& [first, records] = *range;
+  KLAMM_CHECK(isFree(records) && first + count <= endOf(range));
+  split(first + count);
+  kRecordStates.move(records.state, RecordState::Acquired);
+  records.member = acquisition.request.member;
+  ++records.deliveries;
+  lock(records, acquisition.now);
 }
 
 void SharePartition::lock(Range& range, Millis now) {
@@ -241,9 +251,9 @@ void SharePartition::lock(Range& range, Millis now) {
 
 // --- outcomes --------------------------------------------------------------------------------------------------------
 
-Status SharePartition::check(const std::string& member, const Acknowledgement& batch) {
-  if (batch.lastOffset < start()) return {};
-  if (batch.lastOffset >= tail() && start() != tail())
+Status SharePartition::checkAcknowledgement(const std::string& member, const Acknowledgement& batch) {
+  if (batch.lastOffset < startOffset()) return {};
+  if (batch.lastOffset >= tailOffset() && startOffset() != tailOffset())
     return fail(ErrorCode::InvalidRequest, "The acknowledgement goes past the records that were delivered.");
   for (auto range = rangeAt(batch.firstOffset); range->first <= batch.lastOffset; ++range) {
     if (!range->second.isHeldBy(member))
@@ -258,8 +268,8 @@ Status SharePartition::acknowledge(const std::string& member, std::span<const Ac
   expireLocks(now);
   std::int64_t lastDecided = -1;
   for (const Acknowledgement& batch : batches) {
-    KLAMM_TRY(check(member, batch));
-    if (lastDecided >= std::max(batch.firstOffset, start()))
+    KLAMM_TRY(checkAcknowledgement(member, batch));
+    if (lastDecided >= std::max(batch.firstOffset, startOffset()))
       return fail(ErrorCode::InvalidRecordState, "The request acknowledges a record twice.");
     if (batch.acknowledgeTypes.back() != kRenew) lastDecided = batch.lastOffset;  // a renewed record stays acquired
   }
@@ -286,14 +296,14 @@ RecordState SharePartition::stateAfter(const Range& range, std::int8_t code) con
 
 void SharePartition::applyOutcome(Range& range, std::int8_t code) {
   changeState(range, stateAfter(range, code));
-  range.outcome = range.change;
+  range.lastOutcome = range.lastChange;
   range.wasRejected = code == kReject;
 }
 
 void SharePartition::changeState(Range& range, RecordState state) {
   kRecordStates.move(range.state, state);
   ++lastChange_;
-  range.change = lastChange_;
+  range.lastChange = lastChange_;
 }
 
 void SharePartition::release(const std::string& member) {
@@ -318,7 +328,7 @@ std::vector<DeadLetters> SharePartition::deadLetters() const {
   std::vector<DeadLetters> due;
   for (auto range = ranges_.begin(); range != ranges_.end(); ++range) {
     const auto& [first, records] = *range;
-    if (records.state != RecordState::Archiving || records.change > lastStored_) continue;
+    if (records.state != RecordState::Archiving || records.lastChange > lastStored_) continue;
     due.push_back(
         {.first = first, .end = endOf(range), .deliveries = records.deliveries, .wereRejected = records.wasRejected});
   }
@@ -337,20 +347,20 @@ void SharePartition::finishArchiving(const DeadLetters& letters) {
 SharePartition::Pending SharePartition::pendingUpTo(std::uint64_t lastOutcome) const {
   Pending pending = Pending::Nothing;
   for (const auto& [first, range] : ranges_) {
-    if (range.outcome > lastOutcome) continue;
-    if (range.change > lastStored_) return Pending::Write;
+    if (range.lastOutcome > lastOutcome) continue;
+    if (range.lastChange > lastStored_) return Pending::Write;
     if (range.state == RecordState::Archiving) pending = Pending::DeadLetter;
   }
   return pending;
 }
 
 SharePartition::Write SharePartition::pendingWrite() const {
-  Write write{.stateEpoch = stateEpoch_, .startOffset = nextStart()};
+  Write write{.stateEpoch = stateEpoch_, .startOffset = nextStartOffset()};
   std::int64_t done = 0;
   for (auto range = ranges_.find(write.startOffset); range != ranges_.end(); ++range) {
     const auto& [first, records] = *range;
     if (records.isDone()) done += endOf(range) - first;
-    if (records.change <= lastStored_) continue;
+    if (records.lastChange <= lastStored_) continue;
     write.stateBatches.push_back({.firstOffset = first,
                                   .lastOffset = endOf(range) - 1,
                                   .deliveryState = static_cast<std::int8_t>(records.state),
@@ -364,10 +374,10 @@ void SharePartition::onStored(std::uint64_t change) {
   KLAMM_CHECK(lastStored_ <= change && change <= lastChange_);
   checkInvariants();
   lastStored_ = change;
-  const auto isObsolete = [change](const Range& range) { return range.isDone() && range.change <= change; };
+  const auto isObsolete = [change](const Range& range) { return range.isDone() && range.lastChange <= change; };
   while (isObsolete(ranges_.begin()->second)) ranges_.erase(ranges_.begin());
-  storedStart_ = start();
-  firstFree_ = start();
+  storedStart_ = startOffset();
+  firstFree_ = startOffset();
 }
 
 }  // namespace klamm::broker::share

@@ -67,8 +67,8 @@ class SharePartition {
   using StoredState = protocol::ReadShareGroupStateResponse::PartitionResult;
   using Write = protocol::WriteShareGroupStateRequest::PartitionData;
 
-  /// If `startOffset` is not the stored one, the first write stores it.
-  SharePartition(const ShareSettings& settings, const StoredState& stored, std::int64_t startOffset);
+  /// If `firstOffset` is not the stored start offset, the first write stores it.
+  SharePartition(const ShareSettings& settings, const StoredState& stored, std::int64_t firstOffset);
   /// Returns false if the stored state has been reset since.
   [[nodiscard]] bool continues(const StoredState& stored) const;
 
@@ -109,8 +109,8 @@ class SharePartition {
     /// The records that were first acquired together. They also come again together. Empty until then.
     OffsetRange batch = {};
     bool wasRejected = false;
-    std::uint64_t change = 0;   ///< the last one
-    std::uint64_t outcome = 0;  ///< the same, except that it stays when the dead letter is written
+    std::uint64_t lastChange = 0;
+    std::uint64_t lastOutcome = 0;  ///< the same, except that it stays when the dead letter is written
     std::string member = {};
     Millis lockedUntil = {};
 
@@ -124,16 +124,17 @@ class SharePartition {
   using Ranges = std::map<std::int64_t, Range>;
   struct Acquisition;
 
-  [[nodiscard]] std::int64_t start() const { return ranges_.begin()->first; }
+  [[nodiscard]] std::int64_t startOffset() const { return ranges_.begin()->first; }
   /// Returns the start offset once all changes are stored.
-  [[nodiscard]] std::int64_t nextStart() const;
+  [[nodiscard]] std::int64_t nextStartOffset() const;
   /// Returns the first offset of the last range.
-  [[nodiscard]] std::int64_t tail() const { return ranges_.rbegin()->first; }
-  /// Returns how many offsets after tail() the window admits. It may be negative.
-  [[nodiscard]] std::int64_t roomInWindow() const { return settings_.maxLocks - (tail() - nextStart()); }
+  [[nodiscard]] std::int64_t tailOffset() const { return ranges_.rbegin()->first; }
+  /// Returns how many offsets after tailOffset() the window admits. It may be negative.
+  [[nodiscard]] std::int64_t windowCapacity() const { return settings_.maxLocks - (tailOffset() - nextStartOffset()); }
   [[nodiscard]] std::int64_t endOf(Ranges::const_iterator range) const;
+  /// Returns true if a fetch may acquire the range: it is Available, and that state is stored.
   [[nodiscard]] bool isFree(const Range& range) const {
-    return range.state == RecordState::Available && range.change <= lastStored_;
+    return range.state == RecordState::Available && range.lastChange <= lastStored_;
   }
   /// Returns the range that contains `offset`, or else the first one.
   [[nodiscard]] Ranges::iterator rangeAt(std::int64_t offset);
@@ -147,17 +148,20 @@ class SharePartition {
   void skipGapsAndAborted(std::span<const LogBatch> batches, std::int64_t end);
   /// Makes a batch of the new records from `range` on, up to the end of the log batch that reaches `wantedEnd`.
   void formBatch(Ranges::iterator range, std::int64_t wantedEnd, std::span<const LogBatch> batches);
-  /// Returns after how many deliveries a record is late, which means that it may be crashing its consumers.
+  /// Returns after how many deliveries a record is throttled: it may be crashing its consumers, so it comes with fewer
+  /// other records.
   [[nodiscard]] std::int64_t throttleThreshold() const;
   [[nodiscard]] bool hasThrottledRecords(Ranges::const_iterator range, std::int64_t end) const;
   [[nodiscard]] bool isLastDelivery(const Range& range) const;
-  /// Returns how many records of its batch a late range may be delivered with, including its own.
+  /// Returns how many records of its batch a throttled range may be delivered with, including its own.
   [[nodiscard]] std::int64_t throttledDeliverySize(const Range& range) const;
   /// Acquires the free records of one batch, from `range` up to `end`.
   void acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition);
+  /// Locks the first `count` records of a free range for the member. The rest becomes the next range.
+  void acquireRange(Ranges::iterator range, std::int64_t count, const Acquisition& acquisition);
   void lock(Range& range, Millis now);
 
-  [[nodiscard]] Status check(const std::string& member, const Acknowledgement& batch);
+  [[nodiscard]] Status checkAcknowledgement(const std::string& member, const Acknowledgement& batch);
   void apply(OffsetRange offsets, std::int8_t code, Millis now);
   [[nodiscard]] RecordState stateAfter(const Range& range, std::int8_t code) const;
   /// `code` is any but kRenew.

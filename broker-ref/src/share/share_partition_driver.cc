@@ -10,7 +10,7 @@ namespace klamm::broker::share {
 namespace {
 
 /// A leader that writes nothing learns of a reset, or of its successor, only by asking.
-constexpr Millis kVerifyInterval{5'000};
+constexpr Millis kReloadInterval{5'000};
 
 struct ProgressListener final : PartitionListener {
   explicit ProgressListener(std::function<void()> callback) : wake(std::move(callback)) {}
@@ -115,9 +115,10 @@ std::int64_t SharePartitionDriver::readableEnd() const {
 
 OffsetRange SharePartitionDriver::nextOffsets(std::int64_t maxRecords) {
   KLAMM_CHECK(!failure_);
-  if (environment_.loop.now() >= confirmedAt_ + kVerifyInterval) verify();
+  if (environment_.loop.now() >= confirmedAt_ + kReloadInterval) reloadState();
   if (mustRead_) return {};
-  if (const std::int64_t logStart = replica()->logStartOffset(); core_->nextOffsets(1).first < logStart) {
+  const std::int64_t logStart = replica()->logStartOffset();
+  if (core_->nextOffsets(1).first < logStart) {
     core_->skipDeleted(logStart);  // a lock down there would keep the window from reaching the log
     drive();
   }
@@ -136,7 +137,7 @@ Result<ChainPart> SharePartitionDriver::read(OffsetRange wanted, const FetchBudg
                                              std::vector<LogBatch>& batches) {
   const std::int64_t end = readableEnd();
   std::int64_t bytes = 0;
-  const auto takes = [&](const record::BatchHeader& header) {
+  const auto addIfWanted = [&](const record::BatchHeader& header) {
     const bool isFirst = batches.empty();
     if (isFirst) core_->skip({.first = wanted.first, .end = std::min(header.baseOffset, end)});  // compacted away
     bytes += static_cast<std::int64_t>(header.sizeInBytes());
@@ -146,7 +147,7 @@ Result<ChainPart> SharePartitionDriver::read(OffsetRange wanted, const FetchBudg
     batches.push_back(logBatchOf(header));
     return true;
   };
-  return replica()->log().readWhile(wanted.first, takes);
+  return replica()->log().readWhile(wanted.first, addIfWanted);
 }
 
 Status SharePartitionDriver::fetch(FetchBudget& budget, PartitionResponse& out) {
@@ -183,7 +184,7 @@ void SharePartitionDriver::release(const std::string& member) {
 
 // --- the coordinator -------------------------------------------------------------------------------------------------
 
-void SharePartitionDriver::verify() {
+void SharePartitionDriver::reloadState() {
   if (mustRead_) return;
   mustRead_ = true;
   drive();
@@ -194,6 +195,7 @@ void SharePartitionDriver::whenStored(StoredCallback done) {
     done(failure_);
     return;
   }
+  KLAMM_CHECK(waiting_.empty() || waiting_.back().change <= core_->lastChange());
   waiting_.push_back({.change = core_->lastChange(), .done = std::move(done)});
 }
 
@@ -275,31 +277,34 @@ Result<std::int64_t> SharePartitionDriver::chooseStartOffset() const {
   return found.offset < 0 ? replica()->highWatermark() : found.offset;
 }
 
+bool SharePartitionDriver::restore(const SharePartition::StoredState& stored) {
+  dropState(ErrorCode::NotLeaderOrFollower);
+  const Result<std::int64_t> start = stored.startOffset == -1 ? chooseStartOffset() : stored.startOffset;
+  if (!start) return false;  // a new leader does not know the end of its log yet
+  core_.emplace(settings_, stored, *start);
+  isStarting_ = stored.startOffset < 0;
+  return true;
+}
+
 void SharePartitionDriver::onRead(const SharePartition::StoredState& stored) {
-  if (!endRequest(stored.errorCode)) {
-    drive();
-    return;
-  }
-  if (!core_ || !core_->continues(stored)) {
-    forget(ErrorCode::NotLeaderOrFollower);
-    const Result<std::int64_t> start = stored.startOffset == -1 ? chooseStartOffset() : stored.startOffset;
-    if (!start) {  // a new leader does not know the end of its log yet
+  const bool hasSucceeded = endRequest(stored.errorCode);
+  if (hasSucceeded) {
+    bool isCurrent = core_ && core_->continues(stored);
+    if (!isCurrent) isCurrent = restore(stored);
+    if (isCurrent)
+      mustRead_ = false;
+    else
       retryLater();
-      drive();
-      return;
-    }
-    core_.emplace(settings_, stored, *start);
-    isStarting_ = stored.startOffset < 0;
   }
-  mustRead_ = false;
   drive();
 }
 
 void SharePartitionDriver::onWritten(std::uint64_t change, ErrorCode error) {
-  if (endRequest(error)) {
+  const bool hasSucceeded = endRequest(error);
+  if (hasSucceeded) {
     core_->onStored(change);
     isStarting_ = false;
-    notify(change, {});
+    completeWaiters(change, {});
   }
   drive();
 }
@@ -317,7 +322,7 @@ bool SharePartitionDriver::endRequest(ErrorCode error) {
   if (Error lasting = permanentFailure(error))
     stop(std::move(lasting));
   else
-    notify(UINT64_MAX, error);
+    completeWaiters(UINT64_MAX, error);
   return false;
 }
 
@@ -326,23 +331,23 @@ void SharePartitionDriver::retryLater() {
   retryAt_ = environment_.loop.now() + kRetryDelay;
 }
 
-void SharePartitionDriver::notify(std::uint64_t upTo, const Error& error) {
+void SharePartitionDriver::completeWaiters(std::uint64_t upTo, const Error& error) {
   while (!waiting_.empty() && waiting_.front().change <= upTo) {
     waiting_.front().done(error);
     waiting_.pop_front();
   }
 }
 
-void SharePartitionDriver::forget(const Error& error) {
+void SharePartitionDriver::dropState(const Error& error) {
   deadLetters_.reset();
   core_.reset();
-  notify(UINT64_MAX, error);
+  completeWaiters(UINT64_MAX, error);
   progress_.post();
 }
 
 void SharePartitionDriver::stop(Error error) {
   failure_ = std::move(error);
-  forget(failure_);
+  dropState(failure_);
 }
 
 }  // namespace klamm::broker::share

@@ -18,7 +18,7 @@ struct FetchBudget {
   [[nodiscard]] bool isUsedUp() const noexcept { return request.maxRecords <= 0 || maxBytes <= 0; }
 };
 
-/// A partition's place in the order in which fetches serve the partitions, and what it has delivered from there.
+/// A partition's position in the order in which fetches serve the partitions, and what it has delivered from there.
 struct RoundRobinState {
   std::uint64_t position = 0;
   std::int64_t records = 0;
@@ -42,7 +42,7 @@ class SharePartitionDriver {
   /// Returns the error that has stopped the driver, if any. Only whenStored() and release() may be called then.
   [[nodiscard]] const Error& failure();
   /// Delivers nothing more until the coordinator has confirmed that the state was not reset or deleted.
-  void verify();
+  void reloadState();
   [[nodiscard]] bool isLoading() const noexcept { return mustRead_ || isStarting_; }
   [[nodiscard]] bool isIdle() const noexcept { return !core_ || (core_->isStored() && !deadLetters_); }
 
@@ -84,13 +84,15 @@ class SharePartitionDriver {
   [[nodiscard]] Result<std::int64_t> chooseStartOffset() const;
   void onRead(const SharePartition::StoredState& stored);
   void onWritten(std::uint64_t change, ErrorCode error);
+  /// Replaces the state with the stored one. Returns false if the start offset cannot be chosen yet.
+  [[nodiscard]] bool restore(const SharePartition::StoredState& stored);
   /// Ends a request to the coordinator. Returns true if it succeeded.
   [[nodiscard]] bool endRequest(ErrorCode error);
   void retryLater();
-  /// Calls those who wait for the changes up to `upTo`.
-  void notify(std::uint64_t upTo, const Error& error);
-  /// Drops the state, and fails those who wait for it.
-  void forget(const Error& error);
+  /// Calls the callbacks that wait for the changes up to `upTo`.
+  void completeWaiters(std::uint64_t upTo, const Error& error);
+  /// Drops the state, and fails the callbacks that wait for it.
+  void dropState(const Error& error);
   /// Also sets failure().
   void stop(Error error);
 

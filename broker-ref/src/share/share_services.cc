@@ -31,7 +31,8 @@ std::function<void()> ShareServices::serve(const std::shared_ptr<ShareCall>& cal
     });
   }
   const std::string& groupId = *call->request.groupId;
-  ShareSessions& group = sessions_.try_emplace(groupId, persister_, groupId, sessionCount_, collector_).first->second;
+  const auto entry = sessions_.try_emplace(groupId, persister_, groupId, sessionCount_, collector_).first;
+  ShareSessions& group = entry->second;
   group.serve(call);
   return [&group, weak = std::weak_ptr(call)] {
     const auto waiting = weak.lock();  // the group lives as long as it has calls

@@ -101,7 +101,7 @@ Status applyEntries(SharePartitionDriver& driver, const std::string& member, con
 /// too.
 void orderSources(ShareCall& call) {
   if (call.sources.empty()) return;
-  // Newly loaded partitions have the same place. Members that fetch only once must not all start with the same one.
+  // Newly loaded partitions have the same position. Members that fetch only once must not all start with the same one.
   const std::size_t first = std::hash<std::string>()(*call.request.memberId) % call.sources.size();
   std::rotate(call.sources.begin(), call.sources.begin() + static_cast<std::ptrdiff_t>(first), call.sources.end());
   std::ranges::stable_sort(call.sources, {}, [](const auto& source) { return source.driver->roundRobin().position; });
@@ -130,7 +130,8 @@ void ShareSessions::refresh() {
 
 ErrorCode ShareSessions::openSession(const ShareCall& call) {
   const std::string& member = *call.request.memberId;
-  total_ -= sessions_.erase(member);  // the member keeps its records
+  const std::size_t replaced = sessions_.erase(member);  // the member keeps its records
+  total_ -= replaced;
   if (std::cmp_greater_equal(total_, environment_.config.number("group.share.max.share.sessions")))
     return ErrorCode::ShareSessionLimitReached;
   sessions_[member] = std::make_shared<ShareSession>(ShareSession{.connection = call.connection});
@@ -143,7 +144,8 @@ ErrorCode ShareSessions::continueSession(ShareCall& call) {
   const auto& request = call.request;
   const std::int32_t epoch = request.shareSessionEpoch;
   if (epoch == kOpeningEpoch && call.onlyAcknowledges) return ErrorCode::InvalidShareSessionEpoch;
-  if (!collectPartitions(call) || !isAcceptable(call)) return ErrorCode::InvalidRequest;
+  const bool isWithinLimit = collectPartitions(call);
+  if (!isWithinLimit || !isAcceptable(call)) return ErrorCode::InvalidRequest;
   if (call.connection.expired()) return ErrorCode::ShareSessionNotFound;  // a late request must not use the next one
   if (epoch == kOpeningEpoch) {
     if (const ErrorCode error = openSession(call); error != ErrorCode::None) return error;
@@ -170,7 +172,8 @@ void ShareSessions::endSession(const std::string& member, ShareCall* waiter) {
     ++waiter->pendingWrites;
     driver->whenStored([waiter](const Error&) { --waiter->pendingWrites; });
   }
-  total_ -= sessions_.erase(member);
+  const std::size_t ended = sessions_.erase(member);
+  total_ -= ended;
   wake();
 }
 
@@ -226,31 +229,29 @@ ShareSessions::DriverPtr ShareSessions::load(const PartitionId& id) {
   return driver;
 }
 
-void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const AcknowledgementLists& entries) {
-  PartitionResponse& result = call.results[id];
-  const Result<DriverPtr> found = find(call, id);
+Result<ShareSessions::DriverPtr> ShareSessions::applyAcknowledgements(const ShareCall& call, const PartitionId& id,
+                                                                      const AcknowledgementLists& entries) {
+  Result<DriverPtr> driver = find(call, id);
   const bool isTopicKnown = environment_.image->topic(id.topic) != nullptr;
   const auto isValid = [&](const auto& batches) { return isWellFormed(batches, call.request.isRenewAck); };
-  if (isTopicKnown && !std::ranges::all_of(entries, isValid)) {
-    setAcknowledgeError(result, ErrorCode::InvalidRequest);
-    return;
-  }
-  if (!found) {
-    setAcknowledgeError(result, found.error());
-    return;
-  }
-  const DriverPtr& driver = *found;
-  if (driver == nullptr) {
-    setAcknowledgeError(result, ErrorCode::UnknownTopicOrPartition);
-    return;
-  }
-  if (const Status applied = applyEntries(*driver, *call.request.memberId, entries); !applied) {
-    setAcknowledgeError(result, applied.error());
+  if (isTopicKnown && !std::ranges::all_of(entries, isValid)) return fail(ErrorCode::InvalidRequest);
+  if (!driver) return driver;
+  if (*driver == nullptr) return fail(ErrorCode::UnknownTopicOrPartition);
+  KLAMM_TRY(applyEntries(**driver, *call.request.memberId, entries));
+  return driver;
+}
+
+void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const AcknowledgementLists& entries) {
+  PartitionResponse& result = call.results[id];
+  const Result<DriverPtr> driver = applyAcknowledgements(call, id, entries);
+  if (!driver) {
+    setAcknowledgeError(result, driver.error());
     return;
   }
   ++call.pendingWrites;
-  driver->whenStored([&call, &result](const Error& error) {
+  (*driver)->whenStored([&call, &result](const Error& error) {
     if (error) setAcknowledgeError(result, error);
+    KLAMM_CHECK(call.pendingWrites > 0);
     --call.pendingWrites;
   });
 }
@@ -261,18 +262,19 @@ void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
     const Result<DriverPtr> found = find(call, id);
     if (!found) setFetchError(call.results[id], found.error());
     if (!found || !wantsRecords) continue;
-    const DriverPtr driver = *found != nullptr ? *found : load(id);
+    DriverPtr driver = *found;
+    if (driver == nullptr) driver = load(id);
     call.sources.push_back({.id = id, .driver = driver});
     if (session.unconfirmed.contains(id)) {
       call.results.try_emplace(id);
-      driver->verify();
+      driver->reloadState();
     }
   }
   orderSources(call);
 }
 
 /// A turn lasts for half of a response. So a single last delivery, or the little room that another partition has left,
-/// does not cost a partition its place. It also ends once the partition has nothing left, or a trickle of jobs would
+/// does not cost a partition its position. It also ends once the partition has nothing left, or a trickle of jobs would
 /// stay ahead of a record that needs an empty response.
 void ShareSessions::countDelivery(const protocol::ShareFetchRequest& request, const PartitionResponse& delivered,
                                   SharePartitionDriver& driver) {
@@ -296,7 +298,11 @@ bool ShareSessions::acquire(ShareCall& call) {
   bool hasResult = false;
   for (const auto& [id, driver] : call.sources) {
     PartitionResponse fetched;
-    const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
+    Status status;
+    if (const Error& failure = driver->failure())
+      status = fail(failure);
+    else
+      status = driver->fetch(budget, fetched);
     if (status && fetched.acquiredRecords.empty()) continue;
     hasResult = true;
     countDelivery(request, fetched, *driver);
@@ -315,7 +321,8 @@ bool ShareSessions::tryComplete(ShareCall& call) {
   if (call.error == ErrorCode::ShareSessionLimitReached) return hasTimedOut;  // or the client would spin
   if (call.sources.empty() || call.session.expired()) return true;
   if (call.request.minBytes > 1 && !hasTimedOut && !hasMinBytes(call)) return false;
-  if (acquire(call)) return true;
+  const bool hasResult = acquire(call);
+  if (hasResult) return true;
   const auto isLoading = [](const ShareCall::Source& source) { return source.driver->isLoading(); };
   if (std::ranges::any_of(call.sources, isLoading)) return now >= call.deadline + kLoadingGrace;
   return hasTimedOut || call.request.minBytes <= 0;

@@ -81,7 +81,10 @@ class ShareSessions {
   [[nodiscard]] Result<DriverPtr> find(const ShareCall& call, const PartitionId& id);
   /// Call it only after find() has returned null.
   [[nodiscard]] DriverPtr load(const PartitionId& id);
-  /// Applies what the request says about one partition.
+  /// Validates and applies the acknowledgements for one partition. Returns the driver that stores them.
+  [[nodiscard]] Result<DriverPtr> applyAcknowledgements(const ShareCall& call, const PartitionId& id,
+                                                        const AcknowledgementLists& entries);
+  /// Applies them, and lets the call wait until they are stored. Reports an error in the partition's result.
   void acknowledge(ShareCall& call, const PartitionId& id, const AcknowledgementLists& entries);
   void addSources(ShareCall& call, const ShareSession& session);
   /// Returns true if it has added records or an error to the call's results.
@@ -104,7 +107,7 @@ class ShareSessions {
   std::map<std::string, std::shared_ptr<ShareSession>> sessions_;  ///< by member id
   std::map<PartitionId, DriverPtr> partitions_;
   std::vector<std::shared_ptr<ShareCall>> calls_;
-  std::uint64_t lastPosition_ = 0;  ///< see Turn
+  std::uint64_t lastPosition_ = 0;  ///< see RoundRobinState
 };
 
 }  // namespace klamm::broker::share
