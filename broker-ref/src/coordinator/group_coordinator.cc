@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/check.h"
 #include "image/features.h"
 
 namespace klamm::broker::coordinator {
@@ -21,7 +22,9 @@ class ResponseCollector {
   void set(std::size_t index, Part part) {
     if (index >= parts_.size()) parts_.resize(index + 1);  // grow gradually; constructing all at once is too slow
     parts_[index] = std::move(part);
-    if (--missing_ == 0) respond_(std::move(parts_));
+    KLAMM_CHECK(missing_ > 0);
+    --missing_;
+    if (missing_ == 0) respond_(std::move(parts_));
   }
 
  private:
@@ -113,10 +116,15 @@ void GroupCoordinator::onTopics(std::shared_ptr<const image::ClusterImage> image
   host_.updateTimer();
 }
 
+ErrorCode GroupCoordinator::findShard(const std::string& groupId, Runtime*& shard) {
+  if (groupId.empty()) return ErrorCode::InvalidGroupId;
+  return host_.find(groupId, shard);
+}
+
 void GroupCoordinator::join(const RequestInfo& info, protocol::JoinGroupRequest request,
                             Respond<protocol::JoinGroupResponse> respond) {
   Runtime* shard = nullptr;
-  ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
+  ErrorCode error = findShard(request.groupId, shard);
   const Millis session(request.sessionTimeoutMs);
   const bool sessionAllowed = session >= config_.minSessionTimeout && session <= config_.maxSessionTimeout;
   if (error == ErrorCode::None && !sessionAllowed) error = ErrorCode::InvalidSessionTimeout;
@@ -135,7 +143,7 @@ void GroupCoordinator::join(const RequestInfo& info, protocol::JoinGroupRequest 
 
 void GroupCoordinator::sync(protocol::SyncGroupRequest request, Respond<protocol::SyncGroupResponse> respond) {
   Runtime* shard = nullptr;
-  ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
+  ErrorCode error = findShard(request.groupId, shard);
   if (error == ErrorCode::None && request.assignments.size() > config_.maxNamedMembers)
     error = ErrorCode::InvalidRequest;
   if (error != ErrorCode::None) {
@@ -148,7 +156,7 @@ void GroupCoordinator::sync(protocol::SyncGroupRequest request, Respond<protocol
 void GroupCoordinator::heartbeat(const protocol::HeartbeatRequest& request,
                                  Respond<protocol::HeartbeatResponse> respond) {
   Runtime* shard = nullptr;
-  const ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
+  const ErrorCode error = findShard(request.groupId, shard);
   // While the shard is loading, report success so that the members keep consuming.
   if (error == ErrorCode::CoordinatorLoadInProgress) {
     respond({});
@@ -164,7 +172,7 @@ void GroupCoordinator::heartbeat(const protocol::HeartbeatRequest& request,
 void GroupCoordinator::leave(const protocol::LeaveGroupRequest& request,
                              Respond<protocol::LeaveGroupResponse> respond) {
   Runtime* shard = nullptr;
-  ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
+  ErrorCode error = findShard(request.groupId, shard);
   if (error == ErrorCode::None && request.members.size() > config_.maxNamedMembers) error = ErrorCode::InvalidRequest;
   if (error != ErrorCode::None) {
     respondWithError(respond, {}, error);
@@ -208,10 +216,8 @@ void GroupCoordinator::commitOffsets(const RequestInfo& info, const protocol::Of
       protocol::OffsetCommitResponse::OffsetCommitResponseTopic reported;
       reported.name = topic.name;
       reported.topicId = topic.topicId;
-      for (const auto& partition : topic.partitions) {
-        reported.partitions.emplace_back();
-        reported.partitions.back().partitionIndex = partition.partitionIndex;
-      }
+      for (const auto& partition : topic.partitions)
+        reported.partitions.push_back({.partitionIndex = partition.partitionIndex});
       rejected.topics.push_back(std::move(reported));
     }
     respondWithError(respond, std::move(rejected), error);
@@ -272,7 +278,7 @@ void GroupCoordinator::fetchOffsets(
 void GroupCoordinator::deleteOffsets(const protocol::OffsetDeleteRequest& request,
                                      Respond<protocol::OffsetDeleteResponse> respond) {
   Runtime* shard = nullptr;
-  const ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
+  const ErrorCode error = findShard(request.groupId, shard);
   if (error != ErrorCode::None) {
     respondWithError(respond, {}, error);
     return;
@@ -323,7 +329,8 @@ struct GroupCoordinator::PendingList {
   void add(protocol::ListGroupsResponse part) {
     if (part.errorCode != ErrorCode::None) combined.errorCode = part.errorCode;
     std::move(part.groups.begin(), part.groups.end(), std::back_inserter(combined.groups));
-    if (--missing > 0) return;
+    --missing;
+    if (missing > 0) return;
     if (combined.errorCode != ErrorCode::None) combined.groups.clear();
     respond(std::move(combined));
   }

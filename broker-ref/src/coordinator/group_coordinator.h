@@ -81,6 +81,8 @@ class GroupCoordinator {
   /// Queries each group's shard. `respond` receives the results in the order of `groups`.
   template <class Part, class Group, class Query>
   void queryEach(std::vector<Group> groups, Respond<std::vector<Part>> respond, Query query);
+  /// Like ShardHost::find(), but rejects an empty group id.
+  [[nodiscard]] ErrorCode findShard(const std::string& groupId, Runtime*& shard);
   void prepare(Runtime& runtime);
   void compute(PatternQuery query);
   void compute(AssignmentQuery query);

@@ -16,14 +16,14 @@ class ReplicaPartitionWriter::Forwarder final : public PartitionListener {
   void onResigned(const TopicPartition&) override {
     if (target_ != nullptr) target_->onLost();
   }
-  void forget() { target_ = nullptr; }
+  void detach() { target_ = nullptr; }
 
  private:
   CommitListener* target_;
 };
 
 ReplicaPartitionWriter::~ReplicaPartitionWriter() {
-  for (const auto& [partition, forwarder] : forwarders_) forwarder->forget();
+  for (const auto& [partition, forwarder] : forwarders_) forwarder->detach();
 }
 
 Result<Partition*> ReplicaPartitionWriter::find(std::int32_t partition) const {
@@ -51,7 +51,7 @@ void ReplicaPartitionWriter::listen(std::int32_t partition, CommitListener* list
   const auto found = find(partition);
   if (found) (*found)->compaction().isHeld = false;
   if (const auto it = forwarders_.find(partition); it != forwarders_.end()) {
-    it->second->forget();
+    it->second->detach();
     if (found) (*found)->removeListener(it->second.get());
     forwarders_.erase(it);
   }
@@ -67,10 +67,10 @@ Result<std::int64_t> ReplicaPartitionWriter::read(std::int32_t partition, std::i
   KLAMM_TRY_ASSIGN(Partition* const found, find(partition));
   std::int64_t next = offset;
   std::size_t bytes = 0;
-  bool enough = false;
-  const Status walked = found->log().forEachBatch(offset, [&](const record::RecordBatchView& batch) -> Status {
+  bool isFull = false;
+  const Status status = found->log().forEachBatch(offset, [&](const record::RecordBatchView& batch) -> Status {
     if (bytes >= maxBytes) {
-      enough = true;
+      isFull = true;
       return fail(ErrorCode::Cancelled);
     }
     KLAMM_TRY(visit(batch));
@@ -78,7 +78,7 @@ Result<std::int64_t> ReplicaPartitionWriter::read(std::int32_t partition, std::i
     next = batch.header().lastOffset() + 1;
     return {};
   });
-  if (!walked && !enough) return fail(walked.error());
+  if (!status && !isFull) return fail(status.error());
   found->compaction().isHeld = next != offset;  // until the load ends, or listen() abandons it
   return next;
 }

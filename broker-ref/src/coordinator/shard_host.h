@@ -58,7 +58,7 @@ class ShardHost {
     }
   }
 
-  /// Returns the seats, indexed by partition. Empty until the topic exists.
+  /// Returns the shards, indexed by partition. Empty until the topic exists.
   [[nodiscard]] const std::vector<HostedShard>& hostedShards() const noexcept { return shards_; }
   [[nodiscard]] PartitionWriter& writer() noexcept { return *writer_; }
 
@@ -75,9 +75,9 @@ class ShardHost {
   Random& random_;
   Log log_;
   std::function<void(Runtime&)> prepare_;
-  Uuid topicId_;  ///< of the topic that the seats belong to
+  Uuid topicId_;  ///< of the topic that the shards belong to
   std::vector<HostedShard> shards_;
-  std::size_t firstServed_ = 0;  ///< rotates the seat that onTimer starts with, for fairness
+  std::size_t firstServed_ = 0;  ///< rotates the shard that onTimer starts with, for fairness
   Deferred timers_{loop_, [this] { onTimer(); }};
   Deferred loader_{loop_, [this] { loadNext(); }};
   Lifetime lifetime_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "coordinator/group/group_shard.h"
 #include "coordinator/share/share_shard.h"
 #include "coordinator/transaction/transaction_shard.h"
@@ -12,7 +13,7 @@ namespace {
 
 constexpr std::size_t kLoadDecompressLimit = 256 * 1024 * 1024;
 /// Caps offsets.load.buffer.size at a few thousand records, to keep the loop responsive.
-constexpr std::size_t kLoadPerTurn = 256 * 1024;
+constexpr std::size_t kMaxLoadChunkBytes = 256 * 1024;
 /// Minimum interval between a shard's log lines about rejected writes.
 constexpr Millis kRejectionLogInterval{10'000};
 
@@ -102,7 +103,7 @@ void ShardRuntime<Shard>::perform(ShardResult result, Moment now) {
     }
   }
   if (written)
-    for (Effect& effect : result.effects) effects_.emplace_back(appended_, std::move(effect));
+    for (Effect& effect : result.effects) effects_.push_back({.offset = appended_, .effect = std::move(effect)});
   releaseEffects();
   if (!written && result.ifRejected && state_ == State::Active) {
     ShardResult next;
@@ -154,7 +155,8 @@ Status ShardRuntime<Shard>::appendAll(const ShardResult& result, Moment now) {
     const std::optional<BytesView> value = stored.value ? std::optional(stored.value->view()) : std::nullopt;
     const std::size_t size = record::maxRecordSize(stored.key.view(), value);
     if (!result.atomic && !builder.hasRoomFor(size, limit)) KLAMM_TRY(close());
-    if (!builder.append(now.wallMillis, stored.key.view(), value) || builder.sizeInBytes() > limit) return tooLarge();
+    const bool isAppended = builder.append(now.wallMillis, stored.key.view(), value);
+    if (!isAppended || builder.sizeInBytes() > limit) return tooLarge();
     inBatch.push_back(&record);
   }
   return close();
@@ -185,8 +187,10 @@ void ShardRuntime<Shard>::onCommitted(std::int64_t offset) {
 
 template <class Shard>
 void ShardRuntime<Shard>::releaseEffects() {
-  for (; !effects_.empty() && effects_.front().first <= committed_; effects_.pop_front())
-    effectReceiver_(std::move(effects_.front().second));
+  while (!effects_.empty() && effects_.front().offset <= committed_) {
+    effectReceiver_(std::move(effects_.front().effect));
+    effects_.pop_front();
+  }
 }
 
 template <class Shard>
@@ -211,12 +215,14 @@ void ShardRuntime<Shard>::failParked(TimePoint until, ErrorCode error) {
 
 template <class Shard>
 void ShardRuntime<Shard>::deliver(PendingReply reply, ErrorCode error) {
-  outbox_.emplace_back(std::move(reply), error);
+  outbox_.push_back({.reply = std::move(reply), .error = error});
 }
 
 template <class Shard>
 void ShardRuntime<Shard>::flush() {
   if (depth_ > 0) return;
+  // Only an active shard holds replies, and only until their records commit.
+  KLAMM_CHECK(parked_.empty() || (state_ == State::Active && parked_.front().offset > committed_));
   // Sending may trigger the connection's next request, and so another event.
   while (!outbox_.empty()) {
     auto sending = std::exchange(outbox_, {});
@@ -231,7 +237,8 @@ void ShardRuntime<Shard>::elect() {
   // Do not retry after corruption: it is permanent, and each attempt could read a gigabyte.
   if (state_ != State::Inactive || loadFailure_ == ErrorCode::CorruptMessage) return;
   kShardStates.move(state_, State::Loading);
-  appended_ = committed_ = 0;
+  appended_ = 0;
+  committed_ = 0;
   writer_.listen(partition_, this);
   loadedRecords_ = 0;
   const auto start = writer_.logStartOffset(partition_);
@@ -253,14 +260,17 @@ void ShardRuntime<Shard>::recordLoadFailure(const Error& error) {
 template <class Shard>
 bool ShardRuntime<Shard>::load() {
   if (state_ != State::Loading) return false;
-  const auto next = writer_.read(partition_, loadOffset_, std::min(config_.loadChunkBytes, kLoadPerTurn),
+  const auto next = writer_.read(partition_, loadOffset_, std::min(config_.loadChunkBytes, kMaxLoadChunkBytes),
                                  [this](const record::RecordBatchView& batch) { return replayBatch(batch); });
   if (!next) {
     recordLoadFailure(next.error());
     stop(ErrorCode::NotCoordinator);
     return false;
   }
-  if (*next == loadOffset_) return !finishLoading();
+  if (*next == loadOffset_) {
+    const bool isActive = finishLoading();
+    return !isActive;
+  }
   loadOffset_ = *next;
   return true;
 }
@@ -332,8 +342,8 @@ void ShardRuntime<Shard>::stop(ErrorCode error) {
   loaded_ = {};
   effects_.clear();
   ++term_;
-  ShardResult gone = shard_.unload(error);
-  for (PendingReply& reply : gone.replies) deliver(std::move(reply), ErrorCode::None);
+  ShardResult unloaded = shard_.unload(error);
+  for (PendingReply& reply : unloaded.replies) deliver(std::move(reply), ErrorCode::None);
 }
 
 template class ShardRuntime<GroupShard>;

@@ -28,9 +28,9 @@ inline constexpr StateTable<ShardState, 3> kShardStates(
 
 /// The driver of a GroupShard, a ShareShard or a TransactionShard.
 ///
-/// For each event, the shard returns a Step and the runtime appends its records as one batch. On success it replays
-/// them immediately, so the next handler sees them before they commit. Replies wait until everything appended so far is
-/// committed:
+/// For each event, the shard returns a CoordinatorResult and the runtime appends its records as one batch. On success
+/// it replays them immediately, so the next handler sees them before they commit. Replies wait until everything
+/// appended so far is committed:
 ///
 ///     log:    | batch 1 | batch 2 | batch 3 |
 ///                       ^ committed         ^ appended = replayed = what handlers see
@@ -94,6 +94,15 @@ class ShardRuntime final : private CommitListener {
     TimePoint deadline = {};
     PendingReply reply;
   };
+  /// An effect and the offset that must commit before it runs.
+  struct ParkedEffect {
+    std::int64_t offset = 0;
+    Effect effect;
+  };
+  struct ReadyReply {
+    PendingReply reply;
+    ErrorCode error = ErrorCode::None;
+  };
 
   void perform(ShardResult result, Moment now);
   void drainTimers(Moment now);
@@ -122,16 +131,16 @@ class ShardRuntime final : private CommitListener {
   State state_ = State::Inactive;
   std::int64_t loadOffset_ = 0;
   std::uint64_t loadedRecords_ = 0;
-  ShardResult loaded_;                                      ///< the result of loading, accumulated across load() calls
-  TimePoint nextRejectionLogAt_ = {};                       ///< when the next rejected write may be logged
-  std::uint64_t rejections_ = 0;                            ///< rejected writes since the last log line
-  ErrorCode loadFailure_ = {};                              ///< why the last load failed, or None
-  std::int64_t appended_ = 0;                               ///< end of the log, as far as this shard has written it
-  std::int64_t committed_ = 0;                              ///< last known high watermark
-  std::deque<ParkedReply> parked_;                          ///< in the order of their offsets and deadlines
-  std::vector<std::pair<PendingReply, ErrorCode>> outbox_;  ///< sent when the event is done
-  int depth_ = 0;                                           ///< event nesting depth
-  std::deque<std::pair<std::int64_t, Effect>> effects_;     ///< each with the offset that must commit first
+  ShardResult loaded_;                 ///< the result of loading, accumulated across load() calls
+  TimePoint nextRejectionLogAt_ = {};  ///< when the next rejected write may be logged
+  std::uint64_t rejections_ = 0;       ///< rejected writes since the last log line
+  ErrorCode loadFailure_ = {};         ///< why the last load failed, or None
+  std::int64_t appended_ = 0;          ///< end of the log, as far as this shard has written it
+  std::int64_t committed_ = 0;         ///< last known high watermark
+  std::deque<ParkedReply> parked_;     ///< in the order of their offsets and deadlines
+  std::vector<ReadyReply> outbox_;     ///< sent when the event is done
+  int depth_ = 0;                      ///< event nesting depth
+  std::deque<ParkedEffect> effects_;   ///< in the order of their offsets
   std::function<void(Effect)> effectReceiver_;
   std::uint64_t term_ = 0;
 };

@@ -31,8 +31,8 @@ class ShareCoordinator {
     if (error != ErrorCode::None) return respond({.errorCode = error});
     host_.run(*runtime, [&](ShareShard& shard, Moment now) {
       ShareShard::ShardResult result;
-      StateResults<Request> results = shard.handle(key, entries, now, result);
-      result.reply(std::move(respond), std::move(results));
+      StateResults<Request> response = shard.handle(key, entries, now, result);
+      result.reply(std::move(respond), std::move(response));
       return result;
     });
     if (runtime->shard().needsPruning())

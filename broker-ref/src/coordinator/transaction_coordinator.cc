@@ -14,13 +14,14 @@ TransactionCoordinator::TransactionCoordinator(std::int32_t brokerId, Transactio
     : config_(std::move(config)),
       markers_(brokerId, peers, loop, log),
       host_(brokerId, config_, std::move(writer), loop, random, log, [this](Runtime& runtime) {
-        runtime.onEffect([this, &runtime](PreparedTransaction order) { queueMarkers(runtime, std::move(order)); });
+        runtime.onEffect(
+            [this, &runtime](PreparedTransaction prepared) { queueMarkers(runtime, std::move(prepared)); });
       }) {}
 
 void TransactionCoordinator::onImage(const image::ClusterImage& image) {
   config_.featureLevel = image.featureLevel(image::kTransactionVersion);
   if (host_.isObsoleteIn(image)) {
-    markers_.close();  // the host destroys the runtimes that the orders refer to
+    markers_.close();  // the host destroys the runtimes that the queue's jobs refer to
     epochs_.clear();
   }
   if (const image::TopicImage* topic = image.topic(kTransactionsTopic)) {
@@ -39,15 +40,15 @@ void TransactionCoordinator::close() {
   markers_.close();
 }
 
-void TransactionCoordinator::queueMarkers(Runtime& runtime, PreparedTransaction order) {
+void TransactionCoordinator::queueMarkers(Runtime& runtime, PreparedTransaction prepared) {
   const auto epoch = [this, &runtime, term = runtime.term()]() -> std::optional<std::int32_t> {
     if (runtime.term() != term) return std::nullopt;
     return epochs_[static_cast<std::size_t>(runtime.partition())];
   };
-  const auto complete = [this, &runtime, id = std::move(order.transactionalId)] {
+  const auto complete = [this, &runtime, id = std::move(prepared.transactionalId)] {
     host_.run(runtime, [&id](TransactionShard& shard, Moment now) { return shard.onMarkersWritten(id, now); });
   };
-  markers_.add({std::move(order.transaction), epoch, complete});
+  markers_.add({.transaction = std::move(prepared.transaction), .coordinatorEpoch = epoch, .onWritten = complete});
 }
 
 template <class Response, class Handler>
@@ -57,7 +58,8 @@ void TransactionCoordinator::runOnShard(const std::string& id, Respond<Response>
   if (error != ErrorCode::None) return respond({error});
   host_.run(*runtime, [&](TransactionShard& shard, Moment now) {
     TransactionShard::ShardResult result;
-    result.reply(std::move(respond), handler(shard, now, result));
+    Response response = handler(shard, now, result);
+    result.reply(std::move(respond), std::move(response));
     return result;
   });
 }

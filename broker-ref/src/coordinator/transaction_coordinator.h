@@ -45,7 +45,7 @@ class TransactionCoordinator {
 
   template <class Response, class Handler>
   void runOnShard(const std::string& id, Respond<Response> respond, Handler handler);
-  void queueMarkers(Runtime& runtime, PreparedTransaction order);
+  void queueMarkers(Runtime& runtime, PreparedTransaction prepared);
   [[nodiscard]] bool listMore(PendingList& listing);
 
   TransactionConfig config_;

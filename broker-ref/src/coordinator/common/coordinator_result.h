@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/buffer.h"
 #include "coordinator/common/moment.h"
 #include "coordinator/common/respond.h"
 
@@ -27,31 +28,31 @@ struct BatchProducer {
 
 /// A shard handler's result: records to append, and replies to send once they are committed.
 ///
-///     handler(request) -> Step{records, replies}
+///     handler(request) -> CoordinatorResult{records, replies}
 ///         append accepted:  replay(records), replies parked until committed
 ///         append rejected:   replies get the error, then ifRejected
-///         in both cases:    `then` produces the next step
+///         in both cases:    `then` produces the next result
 ///
 /// Threading: the shard's thread.
 template <class RecordType, class EffectType = std::monostate>
 struct CoordinatorResult {
   using Record = RecordType;
   using Effect = EffectType;
-  using Then = std::function<void(CoordinatorResult& next, ErrorCode error, Moment now)>;
+  using Continuation = std::function<void(CoordinatorResult& next, ErrorCode error, Moment now)>;
 
   std::vector<Record> records = {};
   BatchProducer producer = {};
   bool atomic = true;             ///< write one batch; if false, use as many batches as needed, in order
   std::size_t reservedBytes = 0;  ///< the batch must stay this far below the size limit
   std::vector<PendingReply> replies = {};
-  std::vector<Effect> effects = {};  ///< carried out once the records are committed, however long that takes
+  std::vector<Effect> effects = {};  ///< run once the records are committed, however long that takes
   /// Undoes the handler's direct changes to the shard. May produce more records and replies.
   std::function<void(CoordinatorResult& next, Moment now)> ifRejected = {};
   /// Continues after the append, before any other event. After an error the shard may be unloaded, so it may only
   /// reply.
-  Then then = {};
+  Continuation then = {};
 
-  /// Runs `next` once the records are replayed. If there are none, it runs at once and adds to this step.
+  /// Runs `next` once the records are replayed. If there are none, it runs at once and adds to this result.
   template <class Next>
   void andThen(Moment now, Next next) {
     if (records.empty()) return next(*this, ErrorCode::None, now);

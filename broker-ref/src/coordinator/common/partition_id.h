@@ -40,7 +40,7 @@ template <class Topic>
 template <class Topic>
 void groupByTopic(const Assignment& assignment, std::vector<Topic>& topics) {
   for (const PartitionId& partition : assignment) {
-    if (topics.empty() || topics.back().topicId != partition.topic) topics.emplace_back().topicId = partition.topic;
+    if (topics.empty() || topics.back().topicId != partition.topic) topics.push_back({.topicId = partition.topic});
     topics.back().partitions.push_back(partition.index);
   }
 }

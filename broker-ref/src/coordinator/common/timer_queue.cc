@@ -1,5 +1,7 @@
 #include "coordinator/common/timer_queue.h"
 
+#include "base/check.h"
+
 namespace klamm::broker::coordinator {
 
 void TimerQueue::enqueue(const TimerKey& key, Entry& entry) {
@@ -34,6 +36,7 @@ void TimerQueue::clear() noexcept {
 std::optional<TimerKey> TimerQueue::popDue(TimePoint now) {
   while (!queue_.empty() && queue_.begin()->at <= now) {
     const auto it = entries_.find(*queue_.begin()->key);
+    KLAMM_CHECK(queue_.begin()->at <= it->second.due);  // or the timer would fire late
     queue_.erase(queue_.begin());
     if (it->second.due > now) {
       enqueue(it->first, it->second);

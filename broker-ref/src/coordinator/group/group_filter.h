@@ -19,8 +19,11 @@ class GroupFilter {
   [[nodiscard]] bool passes(const ClassicGroup& group) const noexcept {
     return classic_ && states_.at(static_cast<std::size_t>(group.state()));
   }
-  [[nodiscard]] bool passes(ConsumerGroupState state, bool isShareGroup) const noexcept {
-    return (isShareGroup ? share_ : consumer_) && consumerStates_.at(static_cast<std::size_t>(state));
+  [[nodiscard]] bool passesConsumerGroup(ConsumerGroupState state) const noexcept {
+    return consumer_ && consumerStates_.at(static_cast<std::size_t>(state));
+  }
+  [[nodiscard]] bool passesShareGroup(ConsumerGroupState state) const noexcept {
+    return share_ && consumerStates_.at(static_cast<std::size_t>(state));
   }
 
  private:

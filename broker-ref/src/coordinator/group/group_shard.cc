@@ -15,7 +15,8 @@ template <class Type>
 Type& GroupShard::groupFor(const std::string& groupId) {
   if (Type* group = findGroup<Type>(groups_, groupId)) return *group;
   groups_.erase(groupId);  // only while loading, when compaction has removed the tombstones in between
-  return std::get<Type>(groups_.try_emplace(groupId, std::in_place_type<Type>, groupId).first->second);
+  const auto created = groups_.try_emplace(groupId, std::in_place_type<Type>, groupId).first;
+  return std::get<Type>(created->second);
 }
 
 // --- membership ------------------------------------------------------------------------------------------------------
@@ -106,7 +107,8 @@ GroupResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<
   if (ClassicGroup* group = findClassicGroup(request.groupId)) {
     classic_.sync(*group, request, std::move(respond), now, result);
   } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(request.groupId)) {
-    result.reply(std::move(respond), consumers_.sync(*consumerGroup, request, now));
+    protocol::SyncGroupResponse response = consumers_.sync(*consumerGroup, request, now);
+    result.reply(std::move(respond), std::move(response));
   } else {
     result.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId});
   }
@@ -120,9 +122,9 @@ GroupResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
     consumers_.heartbeat(*consumerGroup, request, std::move(respond), now, result);
     return result;
   }
-  ClassicGroup* group = findClassicGroup(request.groupId);
-  protocol::HeartbeatResponse response;
-  response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : classic_.heartbeat(*group, request, now);
+  protocol::HeartbeatResponse response{.errorCode = ErrorCode::UnknownMemberId};
+  if (ClassicGroup* group = findClassicGroup(request.groupId))
+    response.errorCode = classic_.heartbeat(*group, request, now);
   result.reply(std::move(respond), std::move(response));
   return result;
 }
@@ -229,7 +231,7 @@ GroupResult GroupShard::list(const GroupFilter& filter, std::string& from,
                              Respond<protocol::ListGroupsResponse> respond) {
   GroupResult result;
   protocol::ListGroupsResponse response;
-  const bool done = visitGroups(groups_, from, [&](const std::string& id, const Group& group) {
+  visitGroups(groups_, from, [&](const std::string& id, const Group& group) {
     const auto add = [&](std::string protocolType, std::string_view state, std::string type) {
       response.groups.push_back({.groupId = id,
                                  .protocolType = std::move(protocolType),
@@ -243,16 +245,16 @@ GroupResult GroupShard::list(const GroupFilter& filter, std::string& from,
     }
     if (const auto* share = std::get_if<ShareGroup>(&group)) {
       const auto state = share->members().empty() ? ConsumerGroupState::Empty : ConsumerGroupState::Stable;
-      if (filter.passes(state, true)) add("share", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "share");
+      if (filter.passesShareGroup(state))
+        add("share", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "share");
       return std::size_t{0};
     }
     const ConsumerGroup& consumerGroup = std::get<ConsumerGroup>(group);
     const ConsumerGroupState state = consumerGroup.state();
-    if (filter.passes(state, false))
+    if (filter.passesConsumerGroup(state))
       add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
     return consumerGroup.members().size();
   });
-  if (done) from.clear();
   result.reply(std::move(respond), std::move(response));
   return result;
 }

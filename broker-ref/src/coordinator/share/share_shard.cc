@@ -57,104 +57,104 @@ struct ShareShard::EntryValidator {
 
 ShareShard::EntryValidator ShareShard::validatorFor(const ShareKey& key) const {
   const image::TopicImage* topic = config_.image->topic(key.partition.topic);
-  EntryValidator fence{.isIndexValid = key.partition.index >= 0,
-                       .isPartitionKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions)};
+  EntryValidator validator{.isIndexValid = key.partition.index >= 0,
+                           .isPartitionKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions)};
   if (const auto found = entries_.find(key); found != entries_.end()) {
-    fence.hasState = true;
-    fence.minStateEpoch = found->second.state.stateEpoch;
-    fence.minLeaderEpoch = found->second.state.leaderEpoch;
+    validator.hasState = true;
+    validator.minStateEpoch = found->second.state.stateEpoch;
+    validator.minLeaderEpoch = found->second.state.leaderEpoch;
   }
-  return fence;
+  return validator;
 }
 
 StateResults<InitializeState> ShareShard::handle(const ShareKey& key, StateEntries<InitializeState> entries, Moment now,
                                                  ShardResult& result) const {
-  StateResults<InitializeState> results;
-  EntryValidator fence = validatorFor(key);
+  StateResults<InitializeState> response;
+  EntryValidator validator = validatorFor(key);
   const InitializeState::PartitionData* lastAccepted = nullptr;
   for (const auto& data : entries) {
-    results.errors.push_back(fence.check(data.stateEpoch));
-    if (results.errors.back() != ErrorCode::None) continue;
-    fence.minStateEpoch = data.stateEpoch;
+    response.errors.push_back(validator.check(data.stateEpoch));
+    if (response.errors.back() != ErrorCode::None) continue;
+    validator.minStateEpoch = data.stateEpoch;
     lastAccepted = &data;
   }
-  if (lastAccepted == nullptr) return results;
-  ShareState state = fence.hasState ? entries_.at(key).state : ShareState{.snapshotEpoch = -1};
+  if (lastAccepted == nullptr) return response;
+  ShareState state = validator.hasState ? entries_.at(key).state : ShareState{.snapshotEpoch = -1};
   state.stateEpoch = lastAccepted->stateEpoch;
   state.startOffset = lastAccepted->startOffset;
   state.deliveryCompleteCount = state.startOffset == -1 ? -1 : 0;
   state.stateBatches.clear();
   result.records.push_back(nextSnapshot(key, std::move(state), now));
-  return results;
+  return response;
 }
 
 StateResults<ReadState> ShareShard::handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now,
                                            ShardResult& result) const {
-  StateResults<ReadState> results;
-  EntryValidator fence = validatorFor(key);
+  StateResults<ReadState> response;
+  EntryValidator validator = validatorFor(key);
   bool isAnyAccepted = false;
   for (const auto& data : entries) {
-    results.errors.push_back(fence.check(kAnyStateEpoch, data.leaderEpoch));
-    if (results.errors.back() != ErrorCode::None) continue;
-    fence.minLeaderEpoch = data.leaderEpoch;
+    response.errors.push_back(validator.check(kAnyStateEpoch, data.leaderEpoch));
+    if (response.errors.back() != ErrorCode::None) continue;
+    validator.minLeaderEpoch = data.leaderEpoch;
     isAnyAccepted = true;
   }
-  if (!isAnyAccepted) return results;
+  if (!isAnyAccepted) return response;
   const ShareState& state = entries_.at(key).state;
-  if (fence.minLeaderEpoch != state.leaderEpoch)
-    write(key, {.leaderEpoch = fence.minLeaderEpoch, .startOffset = state.startOffset}, now, result);
-  results.success = {.stateEpoch = state.stateEpoch, .startOffset = state.startOffset};
-  appendBatches(state.stateBatches, results.success.stateBatches);
-  return results;
+  if (validator.minLeaderEpoch != state.leaderEpoch)
+    write(key, {.leaderEpoch = validator.minLeaderEpoch, .startOffset = state.startOffset}, now, result);
+  response.success = {.stateEpoch = state.stateEpoch, .startOffset = state.startOffset};
+  appendBatches(state.stateBatches, response.success.stateBatches);
+  return response;
 }
 
 StateResults<WriteState> ShareShard::handle(const ShareKey& key, StateEntries<WriteState> entries, Moment now,
                                             ShardResult& result) const {
   constexpr std::size_t kMaxBatches = 50'000;  // more would not fit into a snapshot
-  StateResults<WriteState> results;
-  const EntryValidator fence = validatorFor(key);
-  ShareState update{.leaderEpoch = fence.minLeaderEpoch};
+  StateResults<WriteState> response;
+  const EntryValidator validator = validatorFor(key);
+  ShareState update{.leaderEpoch = validator.minLeaderEpoch};
   const WriteState::PartitionData* furthest = nullptr;
   for (const auto& data : entries) {
-    ErrorCode error = fence.check(data.stateEpoch, data.leaderEpoch);
+    ErrorCode error = validator.check(data.stateEpoch, data.leaderEpoch);
     if (error == ErrorCode::None && data.stateBatches.size() > kMaxBatches) error = ErrorCode::InvalidRequest;
-    results.errors.push_back(error);
+    response.errors.push_back(error);
     if (error != ErrorCode::None) continue;
     if (furthest == nullptr || hasLessProgress(*furthest, data)) furthest = &data;
     appendBatches(data.stateBatches, update.stateBatches);
   }
-  if (furthest == nullptr) return results;
+  if (furthest == nullptr) return response;
   update.startOffset = furthest->startOffset;
   update.deliveryCompleteCount = furthest->deliveryCompleteCount;
   write(key, std::move(update), now, result);
-  return results;
+  return response;
 }
 
 StateResults<DeleteState> ShareShard::handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment,
                                              ShardResult& result) const {
-  const EntryValidator fence = validatorFor(key);
-  const ErrorCode error = fence.check();
-  if (error == ErrorCode::None && fence.hasState) result.records.push_back(tombstoneFor(key));
+  const EntryValidator validator = validatorFor(key);
+  const ErrorCode error = validator.check();
+  if (error == ErrorCode::None && validator.hasState) result.records.push_back(tombstoneFor(key));
   return {.errors = std::vector(entries.size(), error)};
 }
 
 StateResults<SummarizeState> ShareShard::handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment,
                                                 ShardResult&) const {
-  const EntryValidator fence = validatorFor(key);
-  StateResults<SummarizeState> results{.errors = std::vector(entries.size(), fence.check()),
-                                       .success = {.startOffset = -1}};
-  if (!fence.hasState) return results;
+  const EntryValidator validator = validatorFor(key);
+  StateResults<SummarizeState> response{.errors = std::vector(entries.size(), validator.check()),
+                                        .success = {.startOffset = -1}};
+  if (!validator.hasState) return response;
   const ShareState& state = entries_.at(key).state;
-  results.success = {.stateEpoch = state.stateEpoch,
-                     .leaderEpoch = state.leaderEpoch,
-                     .startOffset = state.startOffset,
-                     .deliveryCompleteCount = state.deliveryCompleteCount};
-  return results;
+  response.success = {.stateEpoch = state.stateEpoch,
+                      .leaderEpoch = state.leaderEpoch,
+                      .startOffset = state.startOffset,
+                      .deliveryCompleteCount = state.deliveryCompleteCount};
+  return response;
 }
 
 void ShareShard::write(const ShareKey& key, ShareState update, Moment now, ShardResult& result) const {
   const auto& [state, updates] = entries_.at(key);
-  KLAMM_CHECK(update.leaderEpoch >= state.leaderEpoch);  // the fence rejects older leaders
+  KLAMM_CHECK(update.leaderEpoch >= state.leaderEpoch);  // the validator rejects older leaders
   if (hasLessProgress(update, state)) {                  // a late write must not take any back
     update.startOffset = state.startOffset;
     update.deliveryCompleteCount = state.deliveryCompleteCount;

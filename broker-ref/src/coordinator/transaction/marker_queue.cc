@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker::coordinator {
 namespace {
 
@@ -18,13 +20,15 @@ MarkerQueue::MarkerQueue(std::int32_t brokerId, TransactionPeers& peers, net::Lo
         dispatch();
       }) {}
 
-void MarkerQueue::add(Order order) {
-  pending_.emplace(nextOrder_++, Pending{std::move(order)});
+void MarkerQueue::add(Job job) {
+  KLAMM_CHECK(job.transaction.isPrepared());
+  const std::uint64_t jobId = nextJobId_++;
+  pending_.emplace(jobId, PendingJob{std::move(job)});
   dispatcher_.post();
 }
 
 void MarkerQueue::wake() {
-  for (auto& [number, pending] : pending_) pending.notBefore = {};
+  for (auto& [jobId, pending] : pending_) pending.notBefore = {};
   if (!pending_.empty()) dispatcher_.post();
 }
 
@@ -34,63 +38,63 @@ void MarkerQueue::close() {
 }
 
 void MarkerQueue::dispatch() {
-  std::map<std::int32_t, MarkerRequest> parcels;
-  std::vector<Order> finished;
+  std::map<std::int32_t, MarkerRequest> requests;
+  std::vector<Job> finished;
   const TimePoint now = loop_.now();
   for (auto next = pending_.begin(); next != pending_.end() && finished.size() < kCompletionsPerTurn;) {
-    const auto place = next++;
-    Pending& pending = place->second;
-    const std::optional<std::int32_t> epoch = pending.order.coordinatorEpoch();
+    const auto entry = next++;
+    PendingJob& pending = entry->second;
+    const std::optional<std::int32_t> epoch = pending.job.coordinatorEpoch();
     if (pending.notBefore > now)
       dispatcher_.runBy(pending.notBefore);
     else if (epoch)
-      route(place->first, pending, *epoch, parcels);
-    if (epoch && (pending.inFlight > 0 || !pending.order.transaction.partitions.empty())) continue;
-    finished.push_back(std::move(pending.order));
-    pending_.erase(place);
+      route(entry->first, pending, *epoch, requests);
+    if (epoch && (pending.inFlight > 0 || !pending.job.transaction.partitions.empty())) continue;
+    finished.push_back(std::move(pending.job));
+    pending_.erase(entry);
   }
   if (finished.size() == kCompletionsPerTurn) dispatcher_.post();
-  for (auto& [broker, parcel] : parcels) send(broker, std::move(parcel));
-  for (const Order& order : finished)
-    if (order.coordinatorEpoch()) order.written();
+  for (auto& [broker, outgoing] : requests) send(broker, std::move(outgoing));
+  for (const Job& job : finished)
+    if (job.coordinatorEpoch()) job.onWritten();
 }
 
-void MarkerQueue::route(std::uint64_t number, Pending& pending, std::int32_t coordinatorEpoch,
-                        std::map<std::int32_t, MarkerRequest>& parcels) {
-  Transaction& transaction = pending.order.transaction;
+void MarkerQueue::route(std::uint64_t jobId, PendingJob& pending, std::int32_t coordinatorEpoch,
+                        std::map<std::int32_t, MarkerRequest>& requests) {
+  Transaction& transaction = pending.job.transaction;
   std::erase_if(transaction.partitions, [&](const TopicPartition& partition) {
     const std::optional<std::int32_t> leader = peers_.leaderOf(partition);
     if (!leader) return true;  // its topic was deleted
     if (*leader < 0 || busy_.contains(*leader)) return false;
-    MarkerRequest& parcel = parcels[*leader];
-    const auto [sent, isFirst] = parcel.byProducer.try_emplace(transaction.producer.id, SentMarker{number});
+    MarkerRequest& outgoing = requests[*leader];
+    const auto [sent, isFirst] = outgoing.byProducer.try_emplace(transaction.producer.id, SentMarker{jobId});
     if (isFirst) {
       ++pending.inFlight;
-      auto& marker = parcel.request.markers.emplace_back();
+      auto& marker = outgoing.request.markers.emplace_back();
       marker.producerId = transaction.producer.id;
       marker.producerEpoch = transaction.producer.epoch;
       marker.transactionResult = transaction.isCommit();
       marker.coordinatorEpoch = coordinatorEpoch;
       marker.transactionVersion = transaction.isV2 ? 2 : 0;
     }
-    auto& topics = parcel.request.markers.back().topics;
-    if (topics.empty() || topics.back().name != partition.topic) topics.emplace_back().name = partition.topic;
+    auto& topics = outgoing.request.markers.back().topics;
+    if (topics.empty() || topics.back().name != partition.topic) topics.push_back({.name = partition.topic});
     topics.back().partitionIndexes.push_back(partition.partition);
     sent->second.partitions.insert(partition);
     return true;
   });
 }
 
-void MarkerQueue::send(std::int32_t broker, MarkerRequest parcel) {
+void MarkerQueue::send(std::int32_t broker, MarkerRequest outgoing) {
   if (broker != brokerId_) busy_.insert(broker);
-  auto settle = [this, broker, sent = std::move(parcel.byProducer)](
-                    const Result<protocol::WriteTxnMarkersResponse>& response) mutable {
+  auto onResponse = [this, broker, sent = std::move(outgoing.byProducer)](
+                        const Result<protocol::WriteTxnMarkersResponse>& response) mutable {
     busy_.erase(broker);
     if (response) removeWritten(sent, *response);
-    for (auto& [producer, rest] : sent) requeue(rest);
+    for (auto& [producer, marker] : sent) requeue(marker);
     dispatcher_.post();
   };
-  peers_.send(broker, std::move(parcel.request), std::move(settle));
+  peers_.send(broker, std::move(outgoing.request), std::move(onResponse));
 }
 
 void MarkerQueue::removeWritten(std::map<std::int64_t, SentMarker>& sent,
@@ -115,15 +119,17 @@ void MarkerQueue::removeWritten(std::map<std::int64_t, SentMarker>& sent,
 }
 
 void MarkerQueue::requeue(SentMarker& sent) {
-  const auto found = pending_.find(sent.order);
+  const auto found = pending_.find(sent.jobId);
   if (found == pending_.end()) return;
-  Pending& pending = found->second;
+  PendingJob& pending = found->second;
+  KLAMM_CHECK(pending.inFlight > 0);
   --pending.inFlight;
   if (sent.partitions.empty()) return;
-  if (++pending.failures % kFailuresPerWarning == 0)
+  ++pending.failures;
+  if (pending.failures % kFailuresPerWarning == 0)
     log_.warn("cannot end the transaction of producer {} in {}: {} (still retrying)",
-              pending.order.transaction.producer.id, sent.partitions.begin()->toString(), errorSentence(sent.error));
-  pending.order.transaction.partitions.merge(sent.partitions);
+              pending.job.transaction.producer.id, sent.partitions.begin()->toString(), errorSentence(sent.error));
+  pending.job.transaction.partitions.merge(sent.partitions);
   pending.backoff = std::min(2 * pending.backoff, kMaxBackoff);
   pending.notBefore = loop_.now() + pending.backoff;
 }

@@ -19,31 +19,32 @@ namespace klamm::broker::coordinator {
 /// Each remote broker gets one request at a time, which carries all waiting markers. Threading: the loop.
 class MarkerQueue {
  public:
-  struct Order {
+  /// The markers of one transaction.
+  struct Job {
     Transaction transaction;  ///< in a Prepare state
-    /// Returns nullopt once the order is no longer valid.
+    /// Returns nullopt once the job is no longer valid.
     std::function<std::optional<std::int32_t>()> coordinatorEpoch;
-    std::function<void()> written;
+    std::function<void()> onWritten;
   };
 
   MarkerQueue(std::int32_t brokerId, TransactionPeers& peers, net::Loop& loop, Log log);
 
-  /// Queues an order. Never sends a request or runs a callback synchronously.
-  void add(Order order);
+  /// Queues a job. Never sends a request or runs a callback synchronously.
+  void add(Job job);
   /// Retries without waiting for the back-off, because leaders may have changed.
   void wake();
   void close();
 
  private:
-  struct Pending {
-    Order order;  ///< lists the partitions whose markers have yet to be sent
-    std::size_t inFlight = 0;
+  struct PendingJob {
+    Job job;                   ///< lists the partitions whose markers have yet to be sent
+    std::size_t inFlight = 0;  ///< requests
     TimePoint notBefore = {};
     Millis backoff{1};
     int failures = 0;
   };
   struct SentMarker {
-    std::uint64_t order = 0;
+    std::uint64_t jobId = 0;
     PartitionSet partitions = {};
     ErrorCode error = ErrorCode::NetworkException;
   };
@@ -53,9 +54,9 @@ class MarkerQueue {
   };
 
   void dispatch();
-  void route(std::uint64_t number, Pending& pending, std::int32_t coordinatorEpoch,
-             std::map<std::int32_t, MarkerRequest>& parcels);
-  void send(std::int32_t broker, MarkerRequest parcel);
+  void route(std::uint64_t jobId, PendingJob& pending, std::int32_t coordinatorEpoch,
+             std::map<std::int32_t, MarkerRequest>& requests);
+  void send(std::int32_t broker, MarkerRequest outgoing);
   void removeWritten(std::map<std::int64_t, SentMarker>& sent, const protocol::WriteTxnMarkersResponse& response);
   void requeue(SentMarker& sent);
 
@@ -64,9 +65,9 @@ class MarkerQueue {
   net::Loop& loop_;
   Log log_;
   Deferred dispatcher_;
-  std::map<std::uint64_t, Pending> pending_;  ///< oldest first; at most one valid order per transactional id
-  std::uint64_t nextOrder_ = 0;
-  std::set<std::int32_t> busy_;
+  std::map<std::uint64_t, PendingJob> pending_;  ///< oldest first; at most one valid job per transactional id
+  std::uint64_t nextJobId_ = 0;
+  std::set<std::int32_t> busy_;  ///< the remote brokers with a request in flight
 };
 
 }  // namespace klamm::broker::coordinator

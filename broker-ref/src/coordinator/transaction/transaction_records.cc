@@ -32,7 +32,7 @@ Result<EncodedRecord> serialize(const TransactionRecord& record) {
   }
   auto& topics = value.transactionPartitions.emplace();
   for (const TopicPartition& partition : from.partitions) {
-    if (topics.empty() || topics.back().topic != partition.topic) topics.emplace_back().topic = partition.topic;
+    if (topics.empty() || topics.back().topic != partition.topic) topics.push_back({.topic = partition.topic});
     topics.back().partitionIds.push_back(partition.partition);
   }
   if (from.state == TransactionState::Empty) value.transactionPartitions.reset();

@@ -25,7 +25,7 @@ constexpr std::size_t kBytesToEnd = 32;
 }
 
 /// Returns true if the caller still has the producer id and epoch of the transaction that last ended, as a retry would.
-[[nodiscard]] bool repeatsEnd(const TransactionCaller& caller, const Transaction& current) {
+[[nodiscard]] bool isRetriedEndTxn(const TransactionCaller& caller, const Transaction& current) {
   if (current.isTakenOver || (!current.isPrepared() && !current.isComplete())) return false;
   const ProducerIdentity& sent = caller.producer;
   if (!caller.isV2) return sent == current.producer;
@@ -35,7 +35,7 @@ constexpr std::size_t kBytesToEnd = 32;
          current.producer.epoch == 0;
 }
 
-[[nodiscard]] bool repeatsInit(const ProducerIdentity& sent, const Transaction& current) {
+[[nodiscard]] bool isRetriedInit(const ProducerIdentity& sent, const Transaction& current) {
   if (current.isTakenOver) return false;
   const bool isRotated = sent.id == current.previousProducerId && sent.epoch >= kLastProducerEpoch;
   return sent.id >= 0 && (sent.id == current.producer.id || isRotated) && sent.epoch == current.previousEpoch;
@@ -85,7 +85,7 @@ TransactionResponse TransactionShard::initProducer(const TransactionCaller& call
   const Transaction* current = find(caller.transactionalId);
   if (current == nullptr) {
     if (size() >= config_.maxIds) return {ErrorCode::CoordinatorNotAvailable};
-    return renew({caller.transactionalId}, {.timeoutMs = timeoutMs}, now, result);
+    return bumpEpoch({caller.transactionalId}, {.timeoutMs = timeoutMs}, now, result);
   }
   if (current->isPrepared()) return {ErrorCode::ConcurrentTransactions};
   const bool isNew = caller.producer == ProducerIdentity();
@@ -97,20 +97,21 @@ TransactionResponse TransactionShard::initProducer(const TransactionCaller& call
     const ErrorCode error = fence(caller.transactionalId, std::move(next), now, result);
     return {error == ErrorCode::None ? ErrorCode::ConcurrentTransactions : error};
   }
-  if (!isOwner && !repeatsInit(caller.producer, *current)) return {ErrorCode::ProducerFenced};
+  if (!isOwner && !isRetriedInit(caller.producer, *current)) return {ErrorCode::ProducerFenced};
   Transaction next = *current;
   next.timeoutMs = timeoutMs;
-  return renew(caller, std::move(next), now, result);
+  return bumpEpoch(caller, std::move(next), now, result);
 }
 
-TransactionResponse TransactionShard::renew(const TransactionCaller& caller, Transaction next, Moment now,
-                                            ShardResult& result) {
-  if (!repeatsInit(caller.producer, next)) {
+TransactionResponse TransactionShard::bumpEpoch(const TransactionCaller& caller, Transaction next, Moment now,
+                                                ShardResult& result) {
+  if (!isRetriedInit(caller.producer, next)) {
     next.previousEpoch = caller.producer.epoch;
     if (next.producer.id >= 0 && next.producer.epoch < kLastProducerEpoch) {
       ++next.producer.epoch;
     } else if (const auto id = config_.newProducerId()) {
-      next.previousProducerId = std::exchange(next.producer, {*id, 0}).id;
+      next.previousProducerId = next.producer.id;
+      next.producer = {.id = *id, .epoch = 0};
     } else {
       return {ErrorCode::CoordinatorLoadInProgress};
     }
@@ -158,7 +159,7 @@ TransactionResponse TransactionShard::addPartitions(const TransactionCaller& cal
 TransactionResponse TransactionShard::endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
                                                      ShardResult& result) {
   const Transaction* current = find(caller.transactionalId);
-  if (current != nullptr && repeatsEnd(caller, *current)) {
+  if (current != nullptr && isRetriedEndTxn(caller, *current)) {
     if (isCommit != current->isCommit()) return {ErrorCode::InvalidTxnState};
     if (current->isComplete()) return {.producer = current->producer};
   }
@@ -178,9 +179,10 @@ TransactionList TransactionShard::list(const Filter& filter, std::string& from) 
   TransactionList page;
   auto next = transactions_.lower_bound(from);
   for (std::size_t count = 0; next != transactions_.end() && count < kIdsPerTurn; ++next, ++count) {
-    const Transaction& one = next->second;
-    if (filter(one))
-      page.transactions.push_back({next->first, Transaction{.producer = one.producer, .state = one.state}});
+    const Transaction& transaction = next->second;
+    if (filter(transaction))
+      page.transactions.push_back(
+          {next->first, Transaction{.producer = transaction.producer, .state = transaction.state}});
   }
   from = next == transactions_.end() ? std::string() : next->first;
   return page;
@@ -194,7 +196,7 @@ ErrorCode TransactionShard::fence(const std::string& id, Transaction next, Momen
     next.previousEpoch = -1;
     next.producer.epoch = epochAfter(next.producer.epoch);
   }
-  return prepare(id, std::move(next), false, now, result).error;
+  return prepare(id, std::move(next), /*isCommit=*/false, now, result).error;
 }
 
 TransactionResponse TransactionShard::prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
@@ -203,7 +205,10 @@ TransactionResponse TransactionShard::prepare(const std::string& id, Transaction
     next.nextProducerId = config_.newProducerId().value_or(-1);
     if (next.nextProducerId < 0) return {ErrorCode::CoordinatorLoadInProgress};
   }
-  if (next.isV2) next.previousEpoch = std::exchange(next.producer.epoch, epochAfter(next.producer.epoch));
+  if (next.isV2) {
+    next.previousEpoch = next.producer.epoch;
+    next.producer.epoch = epochAfter(next.producer.epoch);
+  }
   const ProducerIdentity successor = next.successor();
   store(id, std::move(next), isCommit ? State::PrepareCommit : State::PrepareAbort, now, result);
   result.effects.push_back({id, *result.records.back().value});
@@ -230,7 +235,7 @@ void TransactionShard::store(const std::string& id, Transaction next, State stat
   if (state == State::Empty || state == State::Ongoing) next.isTakenOver = false;
   schedule(id, next, now);
   const std::int16_t version = config_.featureLevel > 0 || next.isV2 ? 1 : 0;
-  result.records.push_back({id, std::move(next), version});
+  result.records.push_back({.transactionalId = id, .value = std::move(next), .version = version});
   // If the write is rejected, the transaction is unchanged, and the timer retries it.
   result.ifRejected = [this, id](ShardResult&, Moment later) { timers_.schedule(timerOf(id), later.at + kRetryDelay); };
 }
@@ -277,10 +282,13 @@ std::optional<TransactionShard::ShardResult> TransactionShard::onTimer(Moment no
   if (current->isPrepared()) return onMarkersWritten(id, now);
   schedule(id, *current, now);  // in case nothing is stored
   if (timeLeft(*current, now) > Millis(0)) return result;
-  if (current->state != State::Ongoing)
-    result.records.push_back({id});
-  else if (fence(id, *current, now, result) == ErrorCode::None)
-    log_.info("aborting the transaction of '{}': it timed out after {} ms", shortened(id), current->timeoutMs);
+  if (current->state != State::Ongoing) {
+    result.records.push_back({.transactionalId = id, .value = std::nullopt});
+  } else {
+    const ErrorCode error = fence(id, *current, now, result);
+    if (error == ErrorCode::None)
+      log_.info("aborting the transaction of '{}': it timed out after {} ms", shortened(id), current->timeoutMs);
+  }
   result.ifRejected = [this, id](ShardResult&, Moment later) { schedule(id, *find(id), later); };
   return result;
 }

@@ -77,7 +77,7 @@ class TransactionShard {
 
   TransactionShard(const TransactionConfig& config, Random&, Log log) : config_(config), log_(std::move(log)) {}
 
-  // Each request adds its records to `result` and returns the result to send once they are committed.
+  // Each request adds its records to `result` and returns the response to send once they are committed.
 
   /// Fences all earlier producers with this id. The caller's identity is optional (KIP-360). If a transaction is open,
   /// aborts it and returns CONCURRENT_TRANSACTIONS.
@@ -110,8 +110,9 @@ class TransactionShard {
 
  private:
   [[nodiscard]] ErrorCode checkWriter(const TransactionCaller& caller) const;
-  [[nodiscard]] TransactionResponse renew(const TransactionCaller& caller, Transaction next, Moment now,
-                                          ShardResult& result);
+  /// Gives the caller the next epoch, or a new producer id after the last one. A retry gets the same epoch again.
+  [[nodiscard]] TransactionResponse bumpEpoch(const TransactionCaller& caller, Transaction next, Moment now,
+                                              ShardResult& result);
   /// Stores the decision and requests the markers.
   [[nodiscard]] TransactionResponse prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
                                             ShardResult& result);

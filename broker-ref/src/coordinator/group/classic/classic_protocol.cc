@@ -146,25 +146,18 @@ void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
     return;
   }
   const std::string memberId = ClassicGroup::newMemberId(call.info.clientId, call.request.groupInstanceId, random_);
-  if (call.request.groupInstanceId) {
-    if (group.staticMemberId(*call.request.groupInstanceId) != nullptr) {
-      replaceStaticMember(group, memberId, call);
-      return;
-    }
+  const std::optional<std::string>& instanceId = call.request.groupInstanceId;
+  if (instanceId && group.staticMemberId(*instanceId) != nullptr) {
+    replaceStaticMember(group, memberId, call);
+  } else if (instanceId || call.info.version < kKnownIdRequired) {
     addMember(group, memberId, call);
-    return;
-  }
-  if (call.info.version < kKnownIdRequired) {
-    addMember(group, memberId, call);
-    return;
-  }
-  if (group.pendingJoin().size() >= config_.maxPendingMembers) {
+  } else if (group.pendingJoin().size() >= config_.maxPendingMembers) {
     call.reject(ErrorCode::GroupMaxSizeReached, "");
-    return;
+  } else {
+    group.addPendingJoin(memberId);
+    scheduleSession(group, memberId, call.settings.sessionTimeout, call.now);
+    call.reject(ErrorCode::MemberIdRequired, memberId);
   }
-  group.addPendingJoin(memberId);
-  scheduleSession(group, memberId, call.settings.sessionTimeout, call.now);
-  call.reject(ErrorCode::MemberIdRequired, memberId);
 }
 
 void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
@@ -188,32 +181,16 @@ void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
   }
   ClassicMember& member = group.member(memberId);
   const bool sameProtocols = member.settings().protocols == call.settings.protocols;
-  switch (group.state()) {
-    case GroupState::PreparingRebalance:
-      updateMember(group, member, call);
-      return;
-    case GroupState::CompletingRebalance:
-      // If the metadata is unchanged, the member probably missed the first response, so send it again.
-      if (sameProtocols) {
-        respondWithCurrentGeneration(group, member, call);
-        return;
-      }
-      updateMember(group, member, call);
-      return;
-    case GroupState::Stable:
-      // A JoinGroup from the leader always starts a rebalance. The leader may have seen a change, such as new
-      // partitions, that does not affect its subscription.
-      if (group.isLeader(memberId) || !sameProtocols) {
-        updateMember(group, member, call);
-        return;
-      }
-      respondWithCurrentGeneration(group, member, call);
-      return;
-    case GroupState::Empty:
-    case GroupState::Dead:
-      call.reject(ErrorCode::UnknownMemberId, memberId);
-      return;
-  }
+  // A member with unchanged metadata probably missed its response, so send it again. But a JoinGroup from the leader of
+  // a Stable group always starts a rebalance. The leader may have seen a change, such as new partitions, that does not
+  // affect its subscription.
+  const bool isStableLeader = group.isIn(GroupState::Stable) && group.isLeader(memberId);
+  if (group.isIn(GroupState::Empty) || group.isIn(GroupState::Dead))
+    call.reject(ErrorCode::UnknownMemberId, memberId);
+  else if (group.isIn(GroupState::PreparingRebalance) || !sameProtocols || isStableLeader)
+    updateMember(group, member, call);
+  else
+    respondWithCurrentGeneration(group, member, call);
 }
 
 void ClassicProtocol::respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call) {
@@ -255,7 +232,7 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
                     {.errorCode = ErrorCode::FencedInstanceId, .memberId = oldMemberId});
   call.result.reply(std::move(member.awaitingSync), {.errorCode = ErrorCode::FencedInstanceId});
 
-  timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = oldMemberId});
+  timers_.cancel(sessionTimer(group, oldMemberId));
   group.replaceStatic(oldMemberId, newMemberId);
   MemberSettings oldSettings = group.setSettings(member, std::move(call.settings));
   scheduleSession(group, newMemberId, member.settings().sessionTimeout, call.now);
@@ -268,11 +245,7 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
   const std::string reason =
       joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + forLog(oldMemberId));
   // If the join phase has ended, the leader knows only the old id and would assign partitions to it, so rebalance.
-  if (group.canRebalance()) {
-    prepareRebalance(group, reason, call.now, call.result);
-    return;
-  }
-  completeJoinIfAllJoined(group, call.now, call.result);
+  rebalanceOrCompleteJoin(group, reason, call.now, call.result);
 }
 
 void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberSettings oldSettings,
@@ -293,7 +266,7 @@ void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& 
     group.replaceStatic(newMemberId, oldMemberId);
     ClassicMember& member = group.member(oldMemberId);
     (void)group.setSettings(member, oldSettings);
-    timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = newMemberId});
+    timers_.cancel(sessionTimer(group, newMemberId));
     scheduleSession(group, oldMemberId, member.settings().sessionTimeout, later);
   };
 }
@@ -356,7 +329,8 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, GroupResult&
     log_.info("group {}: removing member {}: it did not rejoin in time", forLog(group.groupId()), forLog(id));
     removeMember(group, id, result);
   }
-  if (!group.electJoinedLeader() && !group.members().empty()) {
+  const bool hasLeader = group.electJoinedLeader();
+  if (!hasLeader && !group.members().empty()) {
     // Only absent static members remain, so wait for their sessions to expire. The minimum wait prevents a busy loop.
     timers_.schedule(joinTimer(group), now.at + std::max(group.rebalanceTimeout(), kMinWait));
     return;
@@ -516,14 +490,12 @@ protocol::LeaveGroupResponse ClassicProtocol::leave(ClassicGroup& group, const p
   protocol::LeaveGroupResponse response;
   bool anyLeft = false;
   for (const auto& identity : request.members) {
-    protocol::LeaveGroupResponse::MemberResponse claimed;
-    claimed.memberId = identity.memberId;
-    claimed.groupInstanceId = identity.groupInstanceId;
-    claimed.errorCode = removeLeavingMember(group, identity, result);
-    anyLeft = anyLeft || claimed.errorCode == ErrorCode::None;
-    response.members.push_back(std::move(claimed));
+    const ErrorCode error = removeLeavingMember(group, identity, result);
+    if (error == ErrorCode::None) anyLeft = true;
+    response.members.push_back(
+        {.memberId = identity.memberId, .groupInstanceId = identity.groupInstanceId, .errorCode = error});
   }
-  if (anyLeft) continueAfterLeave(group, true, "members have left", now, result);
+  if (anyLeft) continueAfterLeave(group, /*wasMember=*/true, "members have left", now, result);
   return response;
 }
 
@@ -549,8 +521,8 @@ void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, st
 void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, GroupResult& result) {
   if (!group.isIn(GroupState::CompletingRebalance) && !group.isIn(GroupState::Stable)) return;
   if (group.pendingSync().empty()) return;
-  const std::set<std::string> silent = group.pendingSync();
-  for (const std::string& id : silent) removeMember(group, id, result);
+  const std::set<std::string> unsynced = group.pendingSync();
+  for (const std::string& id : unsynced) removeMember(group, id, result);
   prepareRebalance(group, "some members joined but did not request their assignment", now, result);
 }
 
@@ -561,7 +533,10 @@ void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment
       return;
     case TimerKey::Kind::Join:
       if (!group.isIn(GroupState::PreparingRebalance)) return;
-      group.initialDelay() ? continueInitialDelay(group, now, result) : completeJoin(group, now, result);
+      if (group.initialDelay())
+        continueInitialDelay(group, now, result);
+      else
+        completeJoin(group, now, result);
       return;
     case TimerKey::Kind::Sync:
       expirePendingSync(group, now, result);

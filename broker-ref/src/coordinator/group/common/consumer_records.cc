@@ -63,8 +63,8 @@ struct Schema<MemberMetadata> {
     if (!part.classic) return value;
     auto& classic = value.classicMemberMetadata.emplace(Value::ClassicMemberMetadata());
     classic.sessionTimeoutMs = static_cast<std::int32_t>(part.classic->sessionTimeout.count());
-    for (const MemberProtocol& one : part.classic->protocols)
-      classic.supportedProtocols.push_back({.name = one.name, .metadata = one.metadata});
+    for (const MemberProtocol& supported : part.classic->protocols)
+      classic.supportedProtocols.push_back({.name = supported.name, .metadata = supported.metadata});
     return value;
   }
   static MemberMetadata read(const Value& value) {
@@ -78,9 +78,9 @@ struct Schema<MemberMetadata> {
                         .assignor = value.serverAssignor};
     // A missing tag decodes as an empty struct, not as null.
     if (!value.classicMemberMetadata || value.classicMemberMetadata->supportedProtocols.empty()) return part;
-    part.classic.emplace().sessionTimeout = Millis(value.classicMemberMetadata->sessionTimeoutMs);
-    for (const auto& one : value.classicMemberMetadata->supportedProtocols)
-      part.classic->protocols.push_back({one.name, Buffer::copyOf(one.metadata.view())});
+    part.classic = ClassicMemberMetadata{.sessionTimeout = Millis(value.classicMemberMetadata->sessionTimeoutMs)};
+    for (const auto& supported : value.classicMemberMetadata->supportedProtocols)
+      part.classic->protocols.push_back({supported.name, Buffer::copyOf(supported.metadata.view())});
     return part;
   }
 };
@@ -119,7 +119,10 @@ struct Schema<CurrentAssignment> {
     auto next = owned.begin();
     for (auto& topic : topics) {
       auto& epochs = topic.assignmentEpochs.emplace();
-      while (epochs.size() < topic.partitions.size()) epochs.push_back((next++)->second);
+      while (epochs.size() < topic.partitions.size()) {
+        epochs.push_back(next->second);
+        ++next;
+      }
     }
     return topics;
   }
@@ -157,7 +160,9 @@ struct Schema<ResolvedPattern> {
   static Value write(const ResolvedPattern& part) {
     return {.topics = part.topics.toVector(), .version = part.version, .timestamp = part.timestamp};
   }
-  static ResolvedPattern read(const Value& value) { return {TopicNames(value.topics), value.version, value.timestamp}; }
+  static ResolvedPattern read(const Value& value) {
+    return {.topics = TopicNames(value.topics), .version = value.version, .timestamp = value.timestamp};
+  }
 };
 
 /// For a part that is Kafka's message itself.
@@ -186,18 +191,20 @@ struct Schema<ShareTopics> {
   static Value write(const ShareTopics& part) {
     Value value;
     for (const auto& [id, topic] : part) {
-      const auto& [name, begun, done] = topic;
-      if (!begun.empty()) value.initializingTopics.push_back({id, name, {begun.begin(), begun.end()}});
-      if (!done.empty()) value.initializedTopics.push_back({id, name, {done.begin(), done.end()}});
-      if (begun.empty() && done.empty()) value.deletingTopics.push_back({id, name});
+      const auto& [name, initializing, initialized] = topic;
+      if (!initializing.empty())
+        value.initializingTopics.push_back({id, name, {initializing.begin(), initializing.end()}});
+      if (!initialized.empty()) value.initializedTopics.push_back({id, name, {initialized.begin(), initialized.end()}});
+      if (initializing.empty() && initialized.empty()) value.deletingTopics.push_back({id, name});
     }
     return value;
   }
   static ShareTopics read(const Value& value) {
     ShareTopics part;
-    for (const auto& topic : value.deletingTopics) part[topic.topicId] = {topic.topicName};
+    for (const auto& topic : value.deletingTopics) part[topic.topicId] = {.name = topic.topicName};
     for (const auto& topic : value.initializingTopics)
-      part[topic.topicId] = {topic.topicName, {topic.partitions.begin(), topic.partitions.end()}};
+      part[topic.topicId] = {.name = topic.topicName,
+                             .initializing = {topic.partitions.begin(), topic.partitions.end()}};
     for (const auto& topic : value.initializedTopics) {
       part[topic.topicId].name = topic.topicName;
       part[topic.topicId].initialized.insert(topic.partitions.begin(), topic.partitions.end());

@@ -29,8 +29,9 @@ GroupConfig GroupConfig::from(const config::BrokerConfig& config) {
   group.loadChunkBytes = static_cast<std::size_t>(config.number("offsets.load.buffer.size"));
 
   const auto settingOf = [&](const config::RangedKey& key) {
-    return GroupSetting{Millis(config::valueOf(config, key)), Millis(config.number(key.min)),
-                        Millis(config.number(key.max))};
+    return GroupSetting{.value = Millis(config::valueOf(config, key)),
+                        .min = Millis(config.number(key.min)),
+                        .max = Millis(config.number(key.max))};
   };
   group.consumerSessionTimeout = settingOf(config::kConsumerSessionTimeout);
   group.heartbeatInterval = settingOf(config::kConsumerHeartbeatInterval);

@@ -36,9 +36,9 @@ struct GroupConfig {
   std::int32_t offsetMetadataMaxSize = 4096;      ///< offset.metadata.max.bytes, in UTF-16 units as Kafka counts
 
   // Consumer groups: group.consumer.*. The intervals are shorter than Kafka's on purpose, see docs/deviations.md.
-  GroupSetting consumerSessionTimeout{Millis(45'000), Millis(45'000), Millis(60'000)};
-  GroupSetting heartbeatInterval{Millis(500), Millis(500), Millis(15'000)};
-  GroupSetting assignmentInterval{Millis(100), Millis(0), Millis(15'000)};
+  GroupSetting consumerSessionTimeout{.value = Millis(45'000), .min = Millis(45'000), .max = Millis(60'000)};
+  GroupSetting heartbeatInterval{.value = Millis(500), .min = Millis(500), .max = Millis(15'000)};
+  GroupSetting assignmentInterval{.value = Millis(100), .min = Millis(0), .max = Millis(15'000)};
   std::int32_t consumerMaxSize = std::numeric_limits<std::int32_t>::max();
   std::vector<std::string> assignors = {"uniform", "range"};
   bool allowsUpgrade = true;  ///< by the migration policy

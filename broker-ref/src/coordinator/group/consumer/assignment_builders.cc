@@ -9,8 +9,9 @@ namespace {
 std::vector<const ConsumerMember*> inAssignmentOrder(const ConsumerGroup& group) {
   std::vector<const ConsumerMember*> members;
   for (const auto& [id, member] : group.members()) members.push_back(&member);
-  const auto dynamic = std::stable_partition(
-      members.begin(), members.end(), [](const ConsumerMember* one) { return one->metadata.instanceId.has_value(); });
+  const auto dynamic = std::stable_partition(members.begin(), members.end(), [](const ConsumerMember* member) {
+    return member->metadata.instanceId.has_value();
+  });
   std::sort(members.begin(), dynamic, [](const ConsumerMember* a, const ConsumerMember* b) {
     return a->metadata.instanceId < b->metadata.instanceId;
   });
@@ -77,12 +78,12 @@ void TargetAssignmentBuilder::collect(const ConsumerGroup& group, std::int64_t w
                                       std::vector<CoordinatorRecord>& out) {
   // A static member changes its id without a new epoch, so no later assignment would give it its share.
   const bool isReplaced = group.epoch().epoch == epoch_ &&
-                          std::ranges::any_of(members_, [&](const Member& one) { return !group.member(one.id); });
+                          std::ranges::any_of(members_, [&](const Member& member) { return !group.member(member.id); });
   if (isReplaced || group.target().epoch >= epoch_) return;
   for (Member& member : members_)
-    if (const ConsumerMember* now = group.member(member.id); now != nullptr && now->target != member.target)
+    if (const ConsumerMember* current = group.member(member.id); current != nullptr && current->target != member.target)
       out.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(member.target)));
-  out.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{epoch_, wallMillis}));
+  out.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{.epoch = epoch_, .timestamp = wallMillis}));
 }
 
 std::optional<CurrentAssignment> buildCurrentAssignment(const ConsumerGroup& group, const ConsumerMember& member,

@@ -45,9 +45,10 @@ class UniformAssignor {
     const std::vector<std::vector<bool>> isKept = keepPrevious();
     for (std::size_t pool = 0; pool < pools_.size(); ++pool) placeOthers(pool, isKept);
     // A move in one pool can unbalance another.
-    for (int round = 0, moves = 1; moves > 0 && round < kMaxRounds; ++round) {
-      moves = 0;
+    for (int round = 0; round < kMaxRounds; ++round) {
+      int moves = 0;
       for (std::size_t pool = 0; pool < pools_.size(); ++pool) moves += balance(pool);
+      if (moves == 0) break;
     }
     std::vector<Assignment> result(group_.members.size());
     for (const PartitionsByMember& byMember : assigned_)
@@ -59,8 +60,14 @@ class UniformAssignor {
  private:
   /// Each member's partitions in one pool. Those that it had before come first, so they are the last to move.
   using PartitionsByMember = std::map<std::size_t, std::vector<PartitionId>>;
-  using Load = std::pair<std::size_t, std::size_t>;  ///< number of partitions, member
+  struct Load {
+    std::size_t partitions = 0;
+    std::size_t member = 0;
+    friend auto operator<=>(const Load&, const Load&) = default;
+  };
   using LeastLoaded = std::priority_queue<Load, std::vector<Load>, std::greater<>>;
+
+  Load loadOf(std::size_t member) const { return {.partitions = loads_[member], .member = member}; }
 
   void give(std::size_t pool, std::size_t member, const PartitionId& partition) {
     assigned_[pool][member].push_back(partition);
@@ -68,16 +75,16 @@ class UniformAssignor {
   }
 
   void giveToLeastLoaded(std::size_t pool, LeastLoaded& receivers, const PartitionId& partition) {
-    const std::size_t member = receivers.top().second;
+    const std::size_t member = receivers.top().member;
     receivers.pop();
     give(pool, member, partition);
-    receivers.emplace(loads_[member], member);
+    receivers.push(loadOf(member));
   }
 
   LeastLoaded receiversOf(std::size_t pool) const {
     std::vector<Load> loads;
     loads.reserve(pools_[pool].subscribers.size());
-    for (const std::size_t member : pools_[pool].subscribers) loads.emplace_back(loads_[member], member);
+    for (const std::size_t member : pools_[pool].subscribers) loads.push_back(loadOf(member));
     return LeastLoaded(std::greater<>(), std::move(loads));
   }
 
@@ -120,16 +127,17 @@ class UniformAssignor {
     LeastLoaded receivers = receiversOf(pool);
     std::priority_queue<Load> givers;
     for (const auto& [member, held] : assigned_[pool])
-      if (!held.empty()) givers.emplace(loads_[member], member);
+      if (!held.empty()) givers.push(loadOf(member));
     int moves = 0;
-    for (; !givers.empty() && givers.top().first > receivers.top().first + 1; ++moves) {
-      const std::size_t member = givers.top().second;
+    while (!givers.empty() && givers.top().partitions > receivers.top().partitions + 1) {
+      const std::size_t member = givers.top().member;
       givers.pop();
       std::vector<PartitionId>& held = assigned_[pool][member];
       giveToLeastLoaded(pool, receivers, held.back());
       held.pop_back();
       --loads_[member];
-      if (!held.empty()) givers.emplace(loads_[member], member);
+      ++moves;
+      if (!held.empty()) givers.push(loadOf(member));
     }
     return moves;
   }
@@ -148,9 +156,11 @@ std::vector<Assignment> assignRanges(const GroupSpec& group) {
     const auto members = static_cast<std::int32_t>(pool.subscribers.size());
     for (const std::size_t index : pool.topics) {
       const GroupSpec::Topic& topic = group.topics[index];
-      for (std::int32_t rank = 0, next = 0; next < topic.partitions; ++rank) {
+      std::int32_t next = 0;
+      for (std::int32_t rank = 0; next < topic.partitions; ++rank) {
         const std::int32_t end = next + topic.partitions / members + (rank < topic.partitions % members ? 1 : 0);
-        while (next < end) result[pool.subscribers[static_cast<std::size_t>(rank)]].push_back({topic.id, next++});
+        Assignment& assignment = result[pool.subscribers[static_cast<std::size_t>(rank)]];
+        for (; next < end; ++next) assignment.push_back({topic.id, next});
       }
     }
   }

@@ -53,7 +53,8 @@ Status checkEpoch(const CurrentAssignment& current, const ConsumerGroupHeartbeat
   if (request.memberEpoch == current.epoch) return {};
   if (request.memberEpoch < current.epoch && request.memberEpoch == current.previousEpoch && request.topicPartitions) {
     const Assignment owned = flattened(*request.topicPartitions);
-    if (std::all_of(owned.begin(), owned.end(), [&](const PartitionId& one) { return current.assigned.contains(one); }))
+    if (std::all_of(owned.begin(), owned.end(),
+                    [&](const PartitionId& partition) { return current.assigned.contains(partition); }))
       return {};
   }
   return fail(ErrorCode::FencedMemberEpoch,
@@ -139,7 +140,10 @@ void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call,
   const std::string& groupId = call->request.groupId;
   const std::int32_t epoch = call->request.memberEpoch;
   if (const ConsumerGroup* group = find(groupId)) {
-    epoch < 0 ? serveLeave(*group, *call, now, result) : serve(*group, call, now, result);
+    if (epoch < 0)
+      serveLeave(*group, *call, now, result);
+    else
+      serveHeartbeat(*group, call, now, result);
     return;
   }
   const ClassicGroup* classic = findGroup<ClassicGroup>(groups_, groupId);
@@ -156,7 +160,7 @@ void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call,
     call->reject(ErrorCode::CoordinatorNotAvailable, result);
     return;
   }
-  serve(ConsumerGroup(groupId), call, now, result);
+  serveHeartbeat(ConsumerGroup(groupId), call, now, result);
 }
 
 Status ConsumerProtocol::checkCapacity(std::size_t members) const {
@@ -197,8 +201,8 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
   return member;
 }
 
-void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-                             GroupResult& result) {
+void ConsumerProtocol::serveHeartbeat(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call,
+                                      Moment now, GroupResult& result) {
   ConsumerGroupHeartbeatRequest& request = call->request;
   if (request.memberId.empty()) request.memberId = Uuid::random(random_).toString();
   const auto admitted = admit(group, *call);
@@ -210,19 +214,20 @@ void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<C
   const auto update =
       std::make_shared<MemberUpdate>(MemberUpdate{.groupId = request.groupId, .memberId = request.memberId});
   if (request.topicPartitions) update->report.owned = flattened(*request.topicPartitions);
-  update->report.subscriptionChanged =
-      store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), result);
+  const MemberMetadata metadata = updatedBy(*call, before != nullptr ? before->metadata : MemberMetadata());
+  update->report.subscriptionChanged = storeMember(group, before, request.memberId, metadata, result);
   update->done = [this, call](const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       call->reject(error, next);
       return;
     }
-    finish(*call, updated.assignmentChanged, later, next);
+    finishHeartbeat(*call, updated.assignmentChanged, later, next);
   };
   afterReplay(&ConsumerProtocol::assign, update, now, result);
 }
 
-void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, GroupResult& result) {
+void ConsumerProtocol::finishHeartbeat(ConsumerHeartbeat& call, bool assignmentChanged, Moment now,
+                                       GroupResult& result) {
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerGroup& group = *find(request.groupId);
   const ConsumerMember& member = *group.member(request.memberId);
@@ -242,8 +247,8 @@ void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, M
   result.reply(std::move(call.respond), std::move(response));
 }
 
-bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
-                             const MemberMetadata& metadata, GroupResult& result) {
+bool ConsumerProtocol::storeMember(const ConsumerGroup& group, const ConsumerMember* before,
+                                   const std::string& memberId, const MemberMetadata& metadata, GroupResult& result) {
   const std::string& groupId = group.groupId();
   const bool replaces = before != nullptr && (before->id != memberId || before->current.epoch == kStaticLeaveEpoch);
   if (!replaces && before != nullptr && before->metadata == metadata) return false;
@@ -251,7 +256,8 @@ bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* b
   result.records.emplace_back(ConsumerRecord::of(groupId, memberId, metadata));
   if (replaces) {
     CurrentAssignment inherited = before->current;
-    inherited.epoch = inherited.previousEpoch = 0;
+    inherited.epoch = 0;
+    inherited.previousEpoch = 0;
     result.records.emplace_back(ConsumerRecord::of(groupId, memberId, before->target));
     result.records.emplace_back(ConsumerRecord::of(groupId, memberId, std::move(inherited)));
   }
@@ -288,13 +294,14 @@ void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& le
   }
   const std::int64_t hash = group.metadataHash(*image_, changes);
   if (needsAssignment || hash != group.epoch().metadataHash)
-    result.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
+    result.records.emplace_back(
+        ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{.epoch = group.epoch().epoch + 1, .metadataHash = hash}));
 }
 
 void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<MemberUpdate>& update, Moment now,
                                    GroupResult& result) {
   result.andThen(now, [this, stage, update](GroupResult& next, ErrorCode error, Moment later) {
-    if (error != ErrorCode::None || stage == nullptr) {
+    if (error != ErrorCode::None || stage == kRespond) {
       update->done(*update, next, error, later);
       return;
     }
@@ -305,7 +312,7 @@ void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<MemberUpda
 void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now,
                               GroupResult& result) {
   extendSession(group, *group.member(update->memberId), now);
-  updateEpoch(group, {}, nullptr, false, result);
+  updateEpoch(group, /*leaving=*/{}, /*joining=*/nullptr, /*needsAssignment=*/false, result);
   if (!result.records.empty()) {
     afterReplay(&ConsumerProtocol::assign, update, now, result);
     return;
@@ -323,7 +330,7 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
       onAssigned(query, now, result);
     }
   }
-  afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, result);
+  afterReplay(update->advances ? &ConsumerProtocol::advance : kRespond, update, now, result);
 }
 
 void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, GroupResult& result) {
@@ -343,13 +350,13 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
   const ConsumerMember& member = *group.member(update->memberId);
   auto next = buildCurrentAssignment(group, member, update->report, *image_);
   if (!next) {
-    afterReplay(nullptr, update, now, result);
+    afterReplay(kRespond, update, now, result);
     return;
   }
   update->assignmentChanged = next->assigned != member.current.assigned;
   result.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
   result.then = [this, &group, &member, update](GroupResult& following, ErrorCode error, Moment later) {
-    if (error == ErrorCode::None) watchRevocation(group, member, later);
+    if (error == ErrorCode::None) updateRevocationTimer(group, member, later);
     update->done(*update, following, error, later);
   };
 }
@@ -367,7 +374,7 @@ void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat&
   result.reply(std::move(call.respond),
                ConsumerGroupHeartbeatResponse{.memberId = member.id, .memberEpoch = call.request.memberEpoch});
   if (call.request.memberEpoch == kLeaveEpoch) {
-    remove(group, {&member}, "it left", now, result);
+    removeMembers(group, {&member}, "it left", now, result);
     return;
   }
   // The member keeps its partitions until its session ends. Its successor has owned them from the start.
@@ -377,28 +384,29 @@ void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat&
   for (auto& [partition, epoch] : kept.assigned) epoch = 0;
   result.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(kept)));
   result.then = [this, &group, &member](GroupResult&, ErrorCode error, Moment later) {
-    if (error == ErrorCode::None) watchRevocation(group, member, later);
+    if (error == ErrorCode::None) updateRevocationTimer(group, member, later);
   };
 }
 
-void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
-                              GroupResult& result) {
+void ConsumerProtocol::removeMembers(const ConsumerGroup& group, const Members& members, std::string_view reason,
+                                     Moment now, GroupResult& result) {
   for (const ConsumerMember* member : members)
     log_.info("group {}: removing member {}: {}", forLog(group.groupId()), forLog(member->id), reason);
   if (!canDowngrade(group, members)) {
-    erase(group, members, result);
+    eraseMembers(group, members, result);
     return;
   }
-  downgrade(group, members, true, nullptr, now, result);
+  downgrade(group, members, /*rebalances=*/true, /*update=*/nullptr, now, result);
   // The classic group's record may exceed a batch. The others then stay in the consumer group.
-  result.ifRejected = [this, &group, members](GroupResult& next, Moment) { erase(group, members, next); };
+  result.ifRejected = [this, &group, members](GroupResult& next, Moment) { eraseMembers(group, members, next); };
 }
 
-void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, GroupResult& result) {
+void ConsumerProtocol::eraseMembers(const ConsumerGroup& group, const Members& members, GroupResult& result) {
   for (const ConsumerMember* member : members) group.collectTombstones(member->id, result.records);
-  updateEpoch(group, members, nullptr, true, result);
+  updateEpoch(group, members, /*joining=*/nullptr, /*needsAssignment=*/true, result);
   if (members.size() == group.members().size())
-    result.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{group.epoch().epoch + 1, 0}));
+    result.records.emplace_back(
+        ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{.epoch = group.epoch().epoch + 1}));
 }
 
 // --- timers ----------------------------------------------------------------------------------------------------------
@@ -410,7 +418,7 @@ void ConsumerProtocol::extendSession(const ConsumerGroup& group, const ConsumerM
   timers_.schedule({Kind::Session, group.groupId(), member.id}, now.at + timeout);
 }
 
-void ConsumerProtocol::watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
+void ConsumerProtocol::updateRevocationTimer(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
   if (member.isClassic()) return;  // it is asked to rejoin instead
   const TimerKey key{Kind::Rebalance, group.groupId(), member.id};
   if (member.current.revoking.empty()) {
@@ -427,8 +435,8 @@ void ConsumerProtocol::cancelTimers(const std::string& groupId, const std::strin
 void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, GroupResult& result) {
   const ConsumerMember* member = group.member(timer.memberId);
   if (member == nullptr || timer.kind == Kind::Pattern) return;
-  remove(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now,
-         result);
+  removeMembers(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now,
+                result);
   result.ifRejected = [this, timer, otherwise = std::move(result.ifRejected)](GroupResult& next, Moment later) {
     timers_.schedule(timer, later.at + kRemovalRetryDelay);
     if (otherwise) otherwise(next, later);
@@ -440,7 +448,7 @@ void ConsumerProtocol::onLoaded(ConsumerGroup& group, Moment now) {
   patternsValidFrom_ = image_->offset();  // topics may have been created since the patterns were stored
   for (const auto& [id, member] : group.members()) {
     extendSession(group, member, now);
-    watchRevocation(group, member, now);
+    updateRevocationTimer(group, member, now);
   }
 }
 
@@ -481,7 +489,7 @@ void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPatte
   ConsumerGroup::TopicChanges changes;
   addChanges(changes, before, -1);
   addChanges(changes, resolved.topics, 1);
-  const GroupEpoch next{group->epoch().epoch + 1, group->metadataHash(*image_, changes)};
+  const GroupEpoch next{.epoch = group->epoch().epoch + 1, .metadataHash = group->metadataHash(*image_, changes)};
   result.records.emplace_back(ConsumerRecord::of(query.groupId, {}, next));
 }
 
@@ -528,7 +536,11 @@ Status ConsumerProtocol::checkUpgrade(const ClassicGroup& group, const ConsumerH
 
 void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
                                GroupResult& result) {
-  auto records = checkUpgrade(group, *call).and_then([&] { return upgradeRecords(group, *image_); });
+  if (const Status allowed = checkUpgrade(group, *call); !allowed) {
+    call->reject(allowed.error(), result);
+    return;
+  }
+  auto records = upgradeRecords(group, *image_);
   if (!records) {
     call->reject(records.error(), result);
     return;
@@ -543,7 +555,7 @@ void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<
     log_.info("group {} is now a consumer group", forLog(converted.groupId()));
     next.replies = std::exchange(abandoned_.replies, {});
     for (const auto& [id, member] : converted.members()) extendSession(converted, member, later);
-    serve(converted, call, later, next);
+    serveHeartbeat(converted, call, later, next);
   });
 }
 
@@ -552,7 +564,8 @@ void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<
 bool ConsumerProtocol::canDowngrade(const ConsumerGroup& group, const Members& leaving) const {
   const std::size_t remaining = group.members().size() - leaving.size();
   std::size_t classic = group.classicMemberCount();
-  for (const ConsumerMember* member : leaving) classic -= member->isClassic() ? 1 : 0;
+  for (const ConsumerMember* member : leaving)
+    if (member->isClassic()) --classic;
   return config_.allowsDowngrade && remaining > 0 && classic == remaining &&
          remaining <= static_cast<std::size_t>(config_.maxSize);
 }
@@ -587,7 +600,7 @@ void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std:
   bool isStale =
       group.target().epoch < group.epoch().epoch || group.metadataHash(*image_) != group.epoch().metadataHash;
   for (const auto& [id, member] : group.members())
-    isStale = isStale || (id != update->memberId && !member.hasReached(group.target().epoch));
+    if (id != update->memberId && !member.hasReached(group.target().epoch)) isStale = true;
   update->memberEpoch = isStale ? group.member(update->memberId)->current.epoch : update->groupEpoch;
   downgrade(group, {}, isStale, update, now, result);
 }
@@ -600,8 +613,9 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
   const ConsumerMember* instance = group.staticMember(request.groupInstanceId);
   const ConsumerMember* member = instance != nullptr ? instance : group.member(request.memberId);
   if (member == nullptr) KLAMM_TRY(checkCapacity(group.members().size()));
-  const bool hasCommonProtocol = std::any_of(request.protocols.begin(), request.protocols.end(),
-                                             [&](const auto& one) { return group.allClassicMembersSupport(one.name); });
+  const bool hasCommonProtocol =
+      std::any_of(request.protocols.begin(), request.protocols.end(),
+                  [&](const auto& offered) { return group.allClassicMembersSupport(offered.name); });
   if (request.protocolType != kConsumerType || !hasCommonProtocol) return fail(ErrorCode::InconsistentGroupProtocol);
   if (request.protocols.front().metadata.size() > kMaxSubscriptionBytes) return fail(ErrorCode::GroupMaxSizeReached);
   if (request.groupInstanceId && !request.memberId.empty())
@@ -633,8 +647,8 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
   if (request.groupInstanceId) metadata.instanceId = request.groupInstanceId;
   metadata.clientId = info.clientId;
   metadata.clientHost = info.clientHost;
-  if (const Status room = checkSubscription(group, before, subscription->topics); !room) {
-    result.reply(std::move(respond), {.errorCode = room.error().code()});
+  if (const Status fits = checkSubscription(group, before, subscription->topics); !fits) {
+    result.reply(std::move(respond), {.errorCode = fits.error().code()});
     return;
   }
   applyClassicJoin(metadata, memberSettingsOf(request), *subscription);
@@ -644,15 +658,17 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
 
   const auto update = std::make_shared<MemberUpdate>(
       MemberUpdate{.groupId = group.groupId(), .memberId = memberId, .groupEpoch = group.epoch().epoch});
-  update->report = {ownedPartitionsOf(*subscription, *image_), store(group, before, memberId, metadata, result)};
-  const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
-  update->done = [this, shared, name = request.protocols.front().name](const MemberUpdate& updated, GroupResult& next,
-                                                                       ErrorCode error, Moment later) {
+  update->report.owned = ownedPartitionsOf(*subscription, *image_);
+  update->report.subscriptionChanged = storeMember(group, before, memberId, metadata, result);
+  const auto sharedRespond = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
+  update->done = [this, sharedRespond, name = request.protocols.front().name](
+                     const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
-      next.reply(std::move(*shared), {.errorCode = error});
+      next.reply(std::move(*sharedRespond), {.errorCode = error});
       return;
     }
-    next.reply(std::move(*shared), finishJoin(updated, name, later));
+    protocol::JoinGroupResponse response = finishJoin(updated, name, later);
+    next.reply(std::move(*sharedRespond), std::move(response));
   };
   afterReplay(downgrades ? &ConsumerProtocol::downgradeAfterJoin : &ConsumerProtocol::assign, update, now, result);
 }
@@ -711,13 +727,14 @@ void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::Hea
   extendSession(group, **sender, now);
   const auto update = std::make_shared<MemberUpdate>(
       MemberUpdate{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});
-  const auto shared = std::make_shared<Respond<protocol::HeartbeatResponse>>(std::move(respond));
-  update->done = [this, shared](const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
-    next.reply(std::move(*shared), {.errorCode = error != ErrorCode::None ? error : checkProgress(updated, later)});
+  const auto sharedRespond = std::make_shared<Respond<protocol::HeartbeatResponse>>(std::move(respond));
+  update->done = [this, sharedRespond](const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
+    if (error == ErrorCode::None) error = checkProgress(updated, later);
+    next.reply(std::move(*sharedRespond), {.errorCode = error});
   };
   // The new protocol's heartbeats keep the target up to date, unless the migration policy has left a group without any.
   const bool isAllClassic = group.classicMemberCount() == group.members().size();
-  afterReplay(isAllClassic ? &ConsumerProtocol::assign : nullptr, update, now, result);
+  afterReplay(isAllClassic ? &ConsumerProtocol::assign : kRespond, update, now, result);
 }
 
 /// A classic member advances only in JoinGroup, so it must rejoin whenever it could advance.
@@ -727,9 +744,11 @@ ErrorCode ConsumerProtocol::checkProgress(const MemberUpdate& update, Moment now
   if (member.hasReached(group.target().epoch)) return ErrorCode::None;
   const bool waitsForOthers =
       member.current.epoch == group.target().epoch && member.current.state == MemberState::UnreleasedPartitions &&
-      std::any_of(member.target.begin(), member.target.end(),
-                  [&](const PartitionId& one) { return !member.current.assigned.contains(one) && group.isOwned(one); });
-  return waitsForOthers ? ErrorCode::None : askToRejoin(group, member, now);
+      std::any_of(member.target.begin(), member.target.end(), [&](const PartitionId& partition) {
+        return !member.current.assigned.contains(partition) && group.isOwned(partition);
+      });
+  if (waitsForOthers) return ErrorCode::None;
+  return askToRejoin(group, member, now);
 }
 
 protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
@@ -743,14 +762,17 @@ protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
     const ConsumerMember* instance = identity.memberId.empty() ? group.staticMember(identity.groupInstanceId) : nullptr;
     const auto member =
         group.identify(instance != nullptr ? instance->id : identity.memberId, identity.groupInstanceId);
-    if (member && seen.insert(*member).second) leaving.push_back(*member);
+    if (member) {
+      const bool isFirst = seen.insert(*member).second;
+      if (isFirst) leaving.push_back(*member);
+    }
     response.members.push_back({.memberId = identity.memberId,
                                 .groupInstanceId = identity.groupInstanceId,
                                 .errorCode = member ? ErrorCode::None : member.error().code()});
   }
   if (!leaving.empty())
-    remove(group, leaving, forLog(request.members.front().reason.value_or("a LeaveGroup request names it")), now,
-           result);
+    removeMembers(group, leaving, forLog(request.members.front().reason.value_or("a LeaveGroup request names it")), now,
+                  result);
   return response;
 }
 

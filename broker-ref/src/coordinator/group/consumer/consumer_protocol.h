@@ -87,23 +87,25 @@ class ConsumerProtocol {
   };
   using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<MemberUpdate>&, Moment,
                                            GroupResult&);
+  /// The stage after the last one.
+  static constexpr Stage kRespond = nullptr;
 
   /// Returns the member that sent the heartbeat, the static member that it replaces, or null for a new member.
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const;
-  void serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-             GroupResult& result);
+  void serveHeartbeat(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
+                      GroupResult& result);
   void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, GroupResult& result);
-  void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, GroupResult& result);
+  void finishHeartbeat(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, GroupResult& result);
   [[nodiscard]] Status checkCapacity(std::size_t members) const;
   [[nodiscard]] Status checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
                                          const std::vector<std::string>& topics) const;
   /// Writes a new, changed or replaced member. Returns true if its subscription changed.
-  bool store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
-             const MemberMetadata& metadata, GroupResult& result);
+  bool storeMember(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
+                   const MemberMetadata& metadata, GroupResult& result);
   /// Deletes unused patterns. Raises the group epoch if `needsAssignment`, or if the subscribed topics have changed.
   void updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
                    bool needsAssignment, GroupResult& result);
-  /// Runs `stage` once the step's records are replayed. Ends the update if `stage` is null or they are rejected.
+  /// Runs `stage` once the result's records are replayed. Ends the update if they are rejected, or for kRespond.
   void afterReplay(Stage stage, const std::shared_ptr<MemberUpdate>& update, Moment now, GroupResult& result);
   /// Computes the target assignment if it is out of date and the assignment interval has passed. In a large group it
   /// only starts that, and a later request finds the result.
@@ -111,14 +113,14 @@ class ConsumerProtocol {
   /// Moves the member towards its target.
   void advance(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now,
                GroupResult& result);
-  void remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
-              GroupResult& result);
-  void erase(const ConsumerGroup& group, const Members& members, GroupResult& result);
+  void removeMembers(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
+                     GroupResult& result);
+  void eraseMembers(const ConsumerGroup& group, const Members& members, GroupResult& result);
   void resolveIfStale(const ConsumerGroup& group, const std::string& pattern, const TopicPermission& mayDescribe,
                       Moment now, GroupResult& result);
   void extendSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   /// Starts or ends the time that a member has to give up partitions.
-  void watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
+  void updateRevocationTimer(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   [[nodiscard]] const ConsumerGroup* find(const std::string& groupId) const;
   [[nodiscard]] std::string forLog(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 

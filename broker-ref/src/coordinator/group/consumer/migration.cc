@@ -92,7 +92,7 @@ Buffer encodeAssignment(const Assignment& assignment, const Buffer& subscription
   for (const PartitionId& partition : assignment) {
     const image::TopicImage* topic = image.topic(partition.topic);
     if (topic == nullptr) continue;
-    if (topics.empty() || topics.back().topic != topic->name) topics.emplace_back().topic = topic->name;
+    if (topics.empty() || topics.back().topic != topic->name) topics.push_back({.topic = topic->name});
     topics.back().partitions.push_back(partition.index);
   }
   const std::int16_t version = std::clamp(protocol::storedPrefix(subscription).value_or(std::int16_t{0}),
@@ -110,7 +110,9 @@ void applyClassicJoin(MemberMetadata& metadata, MemberSettings settings,
 }
 
 MemberSettings classicSettingsOf(const MemberMetadata& metadata) {
-  return {metadata.rebalanceTimeout, metadata.classic->sessionTimeout, metadata.classic->protocols};
+  return {.rebalanceTimeout = metadata.rebalanceTimeout,
+          .sessionTimeout = metadata.classic->sessionTimeout,
+          .protocols = metadata.classic->protocols};
 }
 
 tl::unexpected<Error> cannotUpgrade(const ClassicGroup& group, std::string_view reason) {
@@ -136,8 +138,8 @@ Result<std::vector<CoordinatorRecord>> upgradeRecords(const ClassicGroup& group,
   const std::int32_t epoch = group.members().empty() ? 1 : std::max(group.generation(), 1);
   // Without a hash, the next step replaces an incomplete assignment.
   const std::int64_t hash = isComplete ? converted.metadataHash(image) : 0;
-  records.emplace_back(ConsumerRecord::of(converted.sharedId(), {}, GroupEpoch{epoch, hash}));
-  records.emplace_back(ConsumerRecord::of(converted.sharedId(), {}, TargetEpoch{epoch, 0}));
+  records.emplace_back(ConsumerRecord::of(converted.sharedId(), {}, GroupEpoch{.epoch = epoch, .metadataHash = hash}));
+  records.emplace_back(ConsumerRecord::of(converted.sharedId(), {}, TargetEpoch{.epoch = epoch}));
   return records;
 }
 

@@ -27,7 +27,7 @@ Status checkPattern(const std::string& pattern) {
     return fail(ErrorCode::InvalidRegularExpression, fmt::format("The pattern exceeds {} bytes.", kMaxPatternBytes));
   int classes = 0;
   for (std::size_t at = 1; at < pattern.size(); ++at)
-    classes += pattern[at - 1] == '\\' && (pattern[at] == 'p' || pattern[at] == 'P') ? 1 : 0;
+    if (pattern[at - 1] == '\\' && (pattern[at] == 'p' || pattern[at] == 'P')) ++classes;
   if (classes > kMaxUnicodeClasses) {
     return fail(ErrorCode::InvalidRegularExpression,
                 fmt::format("The pattern has more than {} Unicode classes.", kMaxUnicodeClasses));
@@ -63,10 +63,11 @@ struct RegexResolver::Search {
   /// Checks one topic on the loop, which the authorizer belongs to. Returns false at the end.
   bool filter() {
     if (next == matches.size()) {
-      done(query, {TopicNames(std::move(allowed)), image->offset(), timestamp});
+      done(query, {.topics = TopicNames(std::move(allowed)), .version = image->offset(), .timestamp = timestamp});
       return false;
     }
-    std::string& name = matches[next++];
+    std::string& name = matches[next];
+    ++next;
     if (!query.mayDescribe || query.mayDescribe(name)) allowed.push_back(std::move(name));
     return true;
   }
@@ -78,7 +79,9 @@ void RegexResolver::validate(std::string pattern, std::function<void(Status)> do
 
 void RegexResolver::resolve(PatternQuery query, std::shared_ptr<const image::ClusterImage> image,
                             std::function<void(const PatternQuery&, const ResolvedPattern&)> done) {
-  if (searches_.size() >= kMaxSearches || !inProgress_.emplace(query.groupId, query.pattern).second) return;
+  if (searches_.size() >= kMaxSearches) return;
+  const bool isNew = inProgress_.emplace(query.groupId, query.pattern).second;
+  if (!isNew) return;
   searches_.push_back(std::make_shared<Search>(Search{.query = std::move(query),
                                                       .image = std::move(image),
                                                       .done = std::move(done),

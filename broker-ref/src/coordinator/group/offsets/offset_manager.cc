@@ -43,8 +43,8 @@ std::size_t minimumBytes(const protocol::OffsetCommitRequest& request) {
 }
 
 /// Builds a partition's result. A null `offset` means that none is committed.
-protocol::OffsetFetchResponse::OffsetFetchResponsePartitions fetched(std::int32_t partition,
-                                                                     const OffsetAndMetadata* offset) {
+protocol::OffsetFetchResponse::OffsetFetchResponsePartitions fetchedPartition(std::int32_t partition,
+                                                                              const OffsetAndMetadata* offset) {
   protocol::OffsetFetchResponse::OffsetFetchResponsePartitions reported;
   reported.partitionIndex = partition;
   reported.committedOffset = offset == nullptr ? -1 : offset->offset;
@@ -57,7 +57,7 @@ void hideUnstable(const PendingOffsets& pending, protocol::OffsetFetchResponse::
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) {
       if (!pending.has(response.groupId, topic.name, partition.partitionIndex)) continue;
-      partition = fetched(partition.partitionIndex, nullptr);
+      partition = fetchedPartition(partition.partitionIndex, nullptr);
       partition.errorCode = ErrorCode::UnstableOffsetCommit;
     }
   }
@@ -127,12 +127,13 @@ GroupResult OffsetManager::commitOffsets(const RequestInfo& info, const protocol
                                          std::size_t maxBytes) {
   GroupResult result{.producer = info.producer};
   const bool isPlain = info.producer.id < 0;
-  ErrorCode rejected = validateCommit(info, request);
+  ErrorCode groupError = validateCommit(info, request);
   ClassicGroup* group = findClassicGroup(request.groupId);
-  if (rejected == ErrorCode::None && group != nullptr && isPlain) classic_.extendSession(*group, request.memberId, now);
+  if (groupError == ErrorCode::None && group != nullptr && isPlain)
+    classic_.extendSession(*group, request.memberId, now);
 
-  if (rejected == ErrorCode::None && minimumBytes(request) > maxBytes)
-    rejected = coordinatorError(ErrorCode::MessageTooLarge);
+  if (groupError == ErrorCode::None && minimumBytes(request) > maxBytes)
+    groupError = coordinatorError(ErrorCode::MessageTooLarge);
 
   const SharedId groupId = request.groupId;
   protocol::OffsetCommitResponse response;
@@ -146,7 +147,7 @@ GroupResult OffsetManager::commitOffsets(const RequestInfo& info, const protocol
                            static_cast<std::size_t>(config_.offsetMetadataMaxSize);
       protocol::OffsetCommitResponse::OffsetCommitResponsePartition outcome;
       outcome.partitionIndex = partition.partitionIndex;
-      outcome.errorCode = rejected == ErrorCode::None && tooLong ? ErrorCode::OffsetMetadataTooLarge : rejected;
+      outcome.errorCode = groupError == ErrorCode::None && tooLong ? ErrorCode::OffsetMetadataTooLarge : groupError;
       reported.partitions.push_back(outcome);
       if (outcome.errorCode != ErrorCode::None) continue;
       OffsetAndMetadata offset{.offset = partition.committedOffset,
@@ -201,8 +202,12 @@ GroupResult OffsetManager::fetchOffsets(const protocol::OffsetFetchRequest::Offs
         const OffsetAndMetadata* offset = nullptr;
         if (committed != nullptr)
           if (const auto it = committed->find(partition); it != committed->end()) offset = &it->second;
-        if (offset != nullptr && !reportedOffsets.insert(offset).second) continue;
-        reported.partitions.push_back(fetched(partition, offset != nullptr && status.has(*offset) ? offset : nullptr));
+        if (offset != nullptr) {
+          const bool isFirst = reportedOffsets.insert(offset).second;
+          if (!isFirst) continue;
+          if (!status.has(*offset)) offset = nullptr;
+        }
+        reported.partitions.push_back(fetchedPartition(partition, offset));
       }
       response.topics.push_back(std::move(reported));
     }
@@ -212,7 +217,7 @@ GroupResult OffsetManager::fetchOffsets(const protocol::OffsetFetchRequest::Offs
       reported.name = topic;
       const TopicStatus status = topics_.statusOf(topic);
       for (const auto& [partition, offset] : partitions)
-        if (status.has(offset)) reported.partitions.push_back(fetched(partition, &offset));
+        if (status.has(offset)) reported.partitions.push_back(fetchedPartition(partition, &offset));
       if (!reported.partitions.empty()) response.topics.push_back(std::move(reported));
     }
   }
@@ -356,8 +361,8 @@ std::size_t OffsetManager::expireOffsetsOf(const ClassicGroup& group, Moment now
   const bool isLive = group.usesConsumerProtocol() && group.knowsSubscriptions() && group.isIn(GroupState::Stable);
   if (!isEmpty && !isLive) return 0;
   // For an empty group, retention starts when the last member left.
-  const auto [visited, expired] =
-      expireUnsubscribed(group, isEmpty && group.protocolType() ? group.stateTimestamp() : std::nullopt, now, result);
+  const std::optional<std::int64_t> since = isEmpty && group.protocolType() ? group.stateTimestamp() : std::nullopt;
+  const auto [visited, expired] = expireUnsubscribed(group, since, now, result);
   // Keep the group while a pending member may still join.
   if (isEmpty && expired == visited && group.pendingJoin().empty() && !pending_.has(group.groupId()))
     result.records.emplace_back(GroupRecord{.group = group.groupId()});

@@ -32,13 +32,20 @@ class PendingOffsets {
   void collectTombstones(const std::string& group, std::vector<CoordinatorRecord>& out) const;
 
  private:
-  using Key = std::tuple<SharedId, std::string, std::int32_t>;
-  struct Pending {
+  struct Key {
+    SharedId group;
+    std::string topic = {};
+    std::int32_t partition = 0;
+    friend bool operator<(const Key& a, const Key& b) {
+      return std::tie(a.group, a.topic, a.partition) < std::tie(b.group, b.topic, b.partition);
+    }
+  };
+  struct PendingOffset {
     std::int64_t producerId;
     OffsetRecord record;
     bool isSuperseded = false;
   };
-  std::map<Key, std::vector<Pending>> byKey_;  ///< in log order, so the superseded ones come first
+  std::map<Key, std::vector<PendingOffset>> byKey_;  ///< in log order, so the superseded ones come first
   std::map<std::int64_t, std::set<Key>> byProducer_;
 };
 

@@ -31,7 +31,7 @@ void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Momen
     return;
   }
   if (call->request.memberEpoch != kLeaveEpoch) {
-    converge(call, now, result);
+    reconcile(call, now, result);
     return;
   }
   result.reply(std::move(call->respond), {.memberId = call->request.memberId, .memberEpoch = kLeaveEpoch});
@@ -40,7 +40,7 @@ void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Momen
 Status ShareProtocol::admit(const ShareHeartbeat& call, GroupResult& result) {
   const auto& request = call.request;
   const std::int32_t epoch = request.memberEpoch;
-  KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(request.groupId, epoch == 0));
+  KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(request.groupId, /*mayCreate=*/epoch == 0));
   const ShareGroup empty(request.groupId);
   const ShareGroup& group = found != nullptr ? *found : empty;
   const auto known = group.members().find(request.memberId);
@@ -82,7 +82,7 @@ Result<ShareSubscription> ShareProtocol::subscriptionAfter(const ShareHeartbeat&
   return subscription;
 }
 
-void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result) {
+void ShareProtocol::reconcile(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result) {
   result.andThen(now, [this, call](GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(call->respond), {.errorCode = error});
@@ -94,7 +94,7 @@ void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment
     if (next.records.empty()) assign(group, later, next);
     if (next.records.empty()) advance(group, *call, next);
     if (!next.records.empty()) {
-      converge(call, later, next);
+      reconcile(call, later, next);
       return;
     }
     auto response = responseTo(*call, group);
@@ -244,7 +244,8 @@ Status ShareProtocol::begin(StateChange& change, GroupResult& result) {
       topic.initializing.insert(partition.index);
     }
   }
-  change.stateEpoch = fences ? raiseEpoch(group, result) : group.epoch().epoch;
+  change.stateEpoch = group.epoch().epoch;
+  if (fences) change.stateEpoch = raiseEpoch(group, result);
   store(group, std::move(topics), result);
   return {};
 }

@@ -69,7 +69,7 @@ class ShareProtocol {
   [[nodiscard]] protocol::ShareGroupHeartbeatResponse responseTo(const ShareHeartbeat& call,
                                                                  const ShareGroup& group) const;
   /// Writes the next part that is out of date, and continues after its replay. Responds once there is none.
-  void converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result);
+  void reconcile(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result);
   /// Returns the new epoch.
   std::int32_t raiseEpoch(const ShareGroup& group, GroupResult& result) const;
   /// Computes the targets if they are out of date, at most once in share.assignment.interval.ms.

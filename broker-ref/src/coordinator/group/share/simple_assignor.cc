@@ -8,12 +8,18 @@ namespace {
 /// Maps each partition of a pool to the members that it has.
 using MembersByPartition = std::map<PartitionId, std::set<std::size_t>>;
 
+struct MemberLoad {
+  std::size_t partitions = 0;
+  std::size_t member = 0;
+  friend auto operator<=>(const MemberLoad&, const MemberLoad&) = default;
+};
+
 void sharePool(const std::vector<std::size_t>& members, const std::vector<Assignment>& previous,
                MembersByPartition& pool) {
   const std::size_t perPartition = (members.size() + pool.size() - 1) / pool.size();
   const std::size_t perMember = perPartition * pool.size() / members.size();
   std::size_t spare = perPartition * pool.size() % members.size();  // the members that get one more
-  std::set<std::pair<std::size_t, std::size_t>> byLoad;             // the number of its partitions, and the member
+  std::set<MemberLoad> byLoad;
   for (const std::size_t member : members) {
     std::size_t load = 0;
     for (const PartitionId& partition : previous[member]) {
@@ -24,16 +30,16 @@ void sharePool(const std::vector<std::size_t>& members, const std::vector<Assign
       ++load;
     }
     if (load > perMember) --spare;
-    byLoad.emplace(load, member);
+    byLoad.insert({.partitions = load, .member = member});
   }
   for (auto& [partition, sharers] : pool) {
     while (sharers.size() < perPartition) {
       auto least = byLoad.begin();
-      while (sharers.contains(least->second)) ++least;
+      while (sharers.contains(least->member)) ++least;
       const auto [load, member] = *least;
       sharers.insert(member);
       byLoad.erase(least);
-      byLoad.emplace(load + 1, member);
+      byLoad.insert({.partitions = load + 1, .member = member});
     }
   }
 }

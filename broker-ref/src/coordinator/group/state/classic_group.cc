@@ -66,7 +66,8 @@ void ClassicGroup::replaceStatic(const std::string& oldMemberId, const std::stri
   if (member.groupInstanceId) staticMembers_[*member.groupInstanceId] = newMemberId;
   members_.insert(std::move(node));
   if (isLeader(oldId)) leaderId_ = newMemberId;
-  if (pendingSync_.erase(oldId) != 0) pendingSync_.insert(newMemberId);
+  const bool wasPending = pendingSync_.erase(oldId) != 0;
+  if (wasPending) pendingSync_.insert(newMemberId);
 }
 
 ErrorCode ClassicGroup::validateMember(const std::string& memberId,
@@ -80,17 +81,18 @@ ErrorCode ClassicGroup::validateMember(const std::string& memberId,
 }
 
 void ClassicGroup::addToCounts(const ClassicMember& member) {
-  awaitingJoin_ += member.isAwaitingJoin() ? 1 : 0;
+  if (member.isAwaitingJoin()) ++awaitingJoin_;
   protocolBytes_ += member.settings().protocolBytes();
   for (const std::string_view name : namesOf(member.settings().protocols)) ++support_[std::string(name)];
 }
 
 void ClassicGroup::removeFromCounts(const ClassicMember& member) {
-  awaitingJoin_ -= member.isAwaitingJoin() ? 1 : 0;
+  if (member.isAwaitingJoin()) --awaitingJoin_;
   protocolBytes_ -= member.settings().protocolBytes();
   for (const std::string_view name : namesOf(member.settings().protocols)) {
     const auto it = support_.find(std::string(name));
-    if (--it->second == 0) support_.erase(it);
+    --it->second;
+    if (it->second == 0) support_.erase(it);
   }
 }
 
@@ -103,9 +105,9 @@ MemberSettings ClassicGroup::setSettings(ClassicMember& member, MemberSettings s
 
 Respond<protocol::JoinGroupResponse> ClassicGroup::exchangeJoin(ClassicMember& member,
                                                                 Respond<protocol::JoinGroupResponse> next) {
-  awaitingJoin_ -= member.isAwaitingJoin() ? 1 : 0;
+  if (member.isAwaitingJoin()) --awaitingJoin_;
   Respond<protocol::JoinGroupResponse> before = std::exchange(member.awaitingJoin_, std::move(next));
-  awaitingJoin_ += member.isAwaitingJoin() ? 1 : 0;
+  if (member.isAwaitingJoin()) ++awaitingJoin_;
   return before;
 }
 

@@ -93,7 +93,7 @@ class ClassicGroup {
   /// Returns UnknownMemberId for a non-member, and FencedInstanceId if the instance has a different member id.
   [[nodiscard]] ErrorCode validateMember(const std::string& memberId,
                                          const std::optional<std::string>& groupInstanceId) const;
-  /// Replaces the member's terms and returns the old ones.
+  /// Replaces the member's settings and returns the old ones.
   MemberSettings setSettings(ClassicMember& member, MemberSettings settings);
   /// Replaces the member's parked JoinGroup and returns the previous one. Either may be null.
   [[nodiscard]] Respond<protocol::JoinGroupResponse> exchangeJoin(ClassicMember& member,

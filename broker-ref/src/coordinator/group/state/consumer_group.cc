@@ -11,7 +11,8 @@ namespace {
 template <class Key>
 void addCount(std::map<Key, int>& counts, const Key& key, int change) {
   const auto it = counts.try_emplace(key).first;
-  if ((it->second += change) == 0) counts.erase(it);
+  it->second += change;
+  if (it->second == 0) counts.erase(it);
 }
 
 int countOf(const std::map<std::string, int>& counts, const std::string& key) {
@@ -48,7 +49,7 @@ void ConsumerGroup::apply(const ConsumerRecord& record) {
 }
 
 void ConsumerGroup::onLoaded() {
-  const auto isAhead = [this](const auto& one) { return one.second.current.epoch > target_.epoch; };
+  const auto isAhead = [this](const auto& entry) { return entry.second.current.epoch > target_.epoch; };
   wasLoadedIntact_ =
       std::ranges::none_of(members_, isAhead) && target_.epoch <= epoch_.epoch && ownerships_ == owners_.size();
 }
@@ -70,13 +71,13 @@ void ConsumerGroup::set(const std::string&, const std::optional<TargetEpoch>& ta
 void ConsumerGroup::set(const std::string& memberId, const std::optional<MemberMetadata>& metadata) {
   ConsumerMember* changed = memberFor(memberId, metadata.has_value());
   if (changed == nullptr) return;
-  count(*changed, -1);
+  adjustCounts(*changed, -1);
   if (metadata) {
     changed->metadata = *metadata;
-    count(*changed, 1);
+    adjustCounts(*changed, 1);
     return;
   }
-  count(changed->current, -1);
+  adjustCounts(changed->current, -1);
   members_.erase(memberId);
 }
 
@@ -88,15 +89,17 @@ void ConsumerGroup::set(const std::string& memberId, const std::optional<Assignm
 void ConsumerGroup::set(const std::string& memberId, const std::optional<CurrentAssignment>& current) {
   ConsumerMember* changed = memberFor(memberId, current.has_value());
   if (changed == nullptr) return;
-  count(changed->current, -1);
+  adjustCounts(changed->current, -1);
   changed->current = current.value_or(CurrentAssignment());
-  count(changed->current, 1);
+  adjustCounts(changed->current, 1);
 }
 
 void ConsumerGroup::set(const std::string& pattern, const std::optional<ResolvedPattern>& resolved) {
-  count(matchesOf(pattern), -1);
+  adjustCounts(matchesOf(pattern), -1);
   resolved_.erase(pattern);
-  if (resolved) count(resolved_.emplace(pattern, *resolved).first->second.topics, 1);
+  if (!resolved) return;
+  resolved_.emplace(pattern, *resolved);
+  adjustCounts(resolved->topics, 1);
 }
 
 ConsumerMember* ConsumerGroup::memberFor(const std::string& memberId, bool hasValue) {
@@ -104,18 +107,18 @@ ConsumerMember* ConsumerGroup::memberFor(const std::string& memberId, bool hasVa
   if (!hasValue) return nullptr;
   ConsumerMember& added = members_[memberId];
   added.id = memberId;
-  count(added, 1);
+  adjustCounts(added, 1);
   return &added;
 }
 
-void ConsumerGroup::count(ConsumerMember& member, int change) {
+void ConsumerGroup::adjustCounts(ConsumerMember& member, int change) {
   MemberMetadata& metadata = member.metadata;
   const std::size_t distinct = subscriptions_.size();
   addCount(subscriptions_, metadata.topics, change);
   if (subscriptions_.size() > distinct) subscribedNames_ += metadata.topics.list().size();
   if (subscriptions_.size() < distinct) subscribedNames_ -= metadata.topics.list().size();
   if (change > 0) metadata.topics = subscriptions_.find(metadata.topics)->first;
-  count(metadata.topics, change);
+  adjustCounts(metadata.topics, change);
   if (!metadata.pattern.empty()) addCount(patterns_, metadata.pattern, change);
   if (metadata.assignor) addCount(votes_, *metadata.assignor, change);
   if (metadata.instanceId && change > 0)
@@ -128,13 +131,13 @@ void ConsumerGroup::count(ConsumerMember& member, int change) {
     addCount(classicProtocols_, std::string(name), change);
 }
 
-void ConsumerGroup::count(const CurrentAssignment& current, int change) {
+void ConsumerGroup::adjustCounts(const CurrentAssignment& current, int change) {
   for (const auto& [partition, epoch] : current.assigned) addCount(owners_, partition, change);
   for (const auto& [partition, epoch] : current.revoking) addCount(owners_, partition, change);
   ownerships_ += static_cast<std::size_t>(change) * (current.assigned.size() + current.revoking.size());
 }
 
-void ConsumerGroup::count(const TopicNames& topics, int change) {
+void ConsumerGroup::adjustCounts(const TopicNames& topics, int change) {
   const std::size_t before = topics_.size();
   for (const std::string& topic : topics.list()) addCount(topics_, topic, change);
   if (topics_.size() != before) hashedOffset_.reset();

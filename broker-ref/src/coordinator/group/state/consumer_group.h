@@ -115,9 +115,10 @@ class ConsumerGroup {
   void set(const std::string& pattern, const std::optional<ResolvedPattern>& resolved);
   /// A value creates its member. Returns null for a tombstone of an unknown member.
   [[nodiscard]] ConsumerMember* memberFor(const std::string& memberId, bool hasValue);
-  void count(ConsumerMember& member, int change);
-  void count(const CurrentAssignment& current, int change);
-  void count(const TopicNames& topics, int change);
+  // These add to the running totals if `change` is 1, and subtract from them if it is -1.
+  void adjustCounts(ConsumerMember& member, int change);
+  void adjustCounts(const CurrentAssignment& current, int change);
+  void adjustCounts(const TopicNames& topics, int change);
 
   SharedId groupId_;
   GroupEpoch epoch_;
