@@ -60,7 +60,7 @@ void expectComplete(const GroupSpec& spec, const Assignments& result) {
 
 std::size_t keptOf(const Assignment& before, const Assignment& after) {
   return static_cast<std::size_t>(std::ranges::count_if(
-      before, [&](const PartitionId& one) { return std::binary_search(after.begin(), after.end(), one); }));
+      before, [&](const PartitionId& partition) { return std::binary_search(after.begin(), after.end(), partition); }));
 }
 
 TEST(ServerAssignors, UniformIsCompleteBalancedAndStable) {

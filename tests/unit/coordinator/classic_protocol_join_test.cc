@@ -76,7 +76,7 @@ TEST_F(Join, RejectsAMemberWithIncompatibleProtocols) {
 }
 
 TEST_F(Join, ChoosesTheProtocolThatMostMembersPrefer) {
-  const Joined first = stableMember({.protocols = {{"a", ""}, {"b", ""}}});
+  const JoinedMember first = stableMember({.protocols = {{"a", ""}, {"b", ""}}});
   const auto second = joinTwice({.protocols = {{"b", ""}, {"a", ""}}});
   const auto third = joinTwice({.protocols = {{"b", ""}, {"a", ""}, {"c", ""}}});
   const auto again = join({.memberId = first.id, .protocols = {{"a", ""}, {"b", ""}}});
@@ -86,7 +86,7 @@ TEST_F(Join, ChoosesTheProtocolThatMostMembersPrefer) {
 }
 
 TEST_F(Join, WaitsForAllMembersAndSendsTheMemberListOnlyToTheLeader) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   EXPECT_FALSE(second.hasResponse());
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
@@ -102,7 +102,7 @@ TEST_F(Join, WaitsForAllMembersAndSendsTheMemberListOnlyToTheLeader) {
 }
 
 TEST_F(Join, RemovesAMemberThatDoesNotRejoinWithinTheRebalanceTimeout) {
-  const Joined first = stableMember({.session = 100'000, .rebalance = 30'000});
+  const JoinedMember first = stableMember({.session = 100'000, .rebalance = 30'000});
   const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
   advance(29s);
   EXPECT_FALSE(second.hasResponse());
@@ -114,7 +114,7 @@ TEST_F(Join, RemovesAMemberThatDoesNotRejoinWithinTheRebalanceTimeout) {
 }
 
 TEST_F(Join, WaitsForAPendingMemberUntilItsSessionExpires) {
-  const Joined first = stableMember({.session = 100'000});
+  const JoinedMember first = stableMember({.session = 100'000});
   const auto pending = join({.session = 8'000});
   ASSERT_EQ(pending->errorCode, ErrorCode::MemberIdRequired);
   const auto again = join({.memberId = first.id, .session = 100'000});  // the leader forces a rebalance
@@ -126,7 +126,7 @@ TEST_F(Join, WaitsForAPendingMemberUntilItsSessionExpires) {
 }
 
 TEST_F(Join, ARetryAfterALostResponseGetsTheSameGeneration) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto lost = join({.memberId = second->memberId});
@@ -156,7 +156,7 @@ TEST_F(Join, ALeaderRejoiningAStableGroupTriggersARebalance) {
 }
 
 TEST_F(Join, FailsTheOlderRequestWhenAMemberJoinsTwice) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto waiting = joinTwice({});
   std::string id;
   for (const auto& [memberId, member] : group()->members())
@@ -197,7 +197,7 @@ TEST_F(Join, EnforcesTheMaximumSizeDuringARebalance) {
 
 TEST_F(Join, LimitsTheBytesOfMemberMetadataPerGroup) {
   config_.maxGroupBytes = 1'000;
-  const Joined first = stableMember({.protocols = {{"range", std::string(600, 'x')}}});
+  const JoinedMember first = stableMember({.protocols = {{"range", std::string(600, 'x')}}});
   const auto second = join({.version = 3, .protocols = {{"range", std::string(600, 'x')}}});
   EXPECT_EQ(second->errorCode, ErrorCode::GroupMaxSizeReached);
   EXPECT_EQ(heartbeat(first.id, first.generation), ErrorCode::None);
@@ -235,7 +235,7 @@ TEST_F(Join, ExtendsTheInitialRebalanceDelayWhileMembersKeepJoining) {
 }
 
 TEST_F(Join, RemovesANewMemberWhoseJoinIsPendingForFiveMinutes) {
-  const Joined first = stableMember({.session = 1'000'000, .rebalance = 1'000'000});
+  const JoinedMember first = stableMember({.session = 1'000'000, .rebalance = 1'000'000});
   const auto second = joinTwice({.session = 1'000'000, .rebalance = 1'000'000});
   advance(299s);
   EXPECT_FALSE(second.hasResponse());

@@ -11,7 +11,9 @@ using namespace std::chrono_literals;
 class StaticMember : public GroupFixture {
  protected:
   /// Creates a Stable group of one static member, instance "i".
-  Joined stableStatic(std::int32_t session = 10'000) { return stableMember({.instance = "i", .session = session}); }
+  JoinedMember stableStatic(std::int32_t session = 10'000) {
+    return stableMember({.instance = "i", .session = session});
+  }
 };
 
 TEST_F(StaticMember, JoinsImmediatelyWithAMemberIdDerivedFromItsInstanceId) {
@@ -23,7 +25,7 @@ TEST_F(StaticMember, JoinsImmediatelyWithAMemberIdDerivedFromItsInstanceId) {
 }
 
 TEST_F(StaticMember, RejoinsWithoutARebalanceAndSkipsTheAssignment) {
-  const Joined before = stableStatic();
+  const JoinedMember before = stableStatic();
   const auto again = join({.instance = "i"});
   ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->errorCode, ErrorCode::None);
@@ -37,7 +39,7 @@ TEST_F(StaticMember, RejoinsWithoutARebalanceAndSkipsTheAssignment) {
 }
 
 TEST_F(StaticMember, BeforeVersion9ARejoiningLeaderSeesItsOldMemberIdAsLeader) {
-  const Joined before = stableStatic();
+  const JoinedMember before = stableStatic();
   const auto again = join({.instance = "i", .version = 8});
   EXPECT_EQ(again->leader, before.id);
   EXPECT_FALSE(again->skipAssignment);
@@ -47,7 +49,7 @@ TEST_F(StaticMember, BeforeVersion9ARejoiningLeaderSeesItsOldMemberIdAsLeader) {
 }
 
 TEST_F(StaticMember, ARejoiningFollowerGetsNoMemberList) {
-  const Joined leader = stableMember();
+  const JoinedMember leader = stableMember();
   const auto waiting = join({.instance = "i"});
   const auto leaderAgain = join({.memberId = leader.id});
   EXPECT_EQ(sync(leader.id, 2, {{leader.id, "A"}, {waiting->memberId, "S"}})->errorCode, ErrorCode::None);
@@ -61,7 +63,7 @@ TEST_F(StaticMember, ARejoiningFollowerGetsNoMemberList) {
 }
 
 TEST_F(StaticMember, FencesItsPreviousInstance) {
-  const Joined before = stableStatic();
+  const JoinedMember before = stableStatic();
   const auto again = join({.instance = "i"});
   EXPECT_EQ(heartbeat(before.id, before.generation, "i"), ErrorCode::FencedInstanceId);
   EXPECT_EQ(heartbeat(before.id, before.generation), ErrorCode::UnknownMemberId);
@@ -75,12 +77,12 @@ TEST_F(StaticMember, FencesItsPreviousInstance) {
   request.generationIdOrMemberEpoch = before.generation;
   request.topics.emplace_back();
   request.topics.back().partitions.emplace_back();
-  EXPECT_EQ(outcome(commit(request, 8)), ErrorCode::FencedInstanceId);
+  EXPECT_EQ(commitError(commit(request, 8)), ErrorCode::FencedInstanceId);
   EXPECT_EQ(heartbeat(again->memberId, again->generationId, "i"), ErrorCode::None);
 }
 
 TEST_F(StaticMember, FencesThePendingJoinOfItsPreviousInstance) {
-  const Joined leader = stableMember();
+  const JoinedMember leader = stableMember();
   const auto older = join({.instance = "i"});
   ASSERT_FALSE(older.hasResponse());
   const auto newer = join({.instance = "i"});
@@ -92,7 +94,7 @@ TEST_F(StaticMember, FencesThePendingJoinOfItsPreviousInstance) {
 }
 
 TEST_F(StaticMember, FencesThePendingSyncOfItsPreviousInstanceAndRestartsTheRebalance) {
-  const Joined leader = stableMember();
+  const JoinedMember leader = stableMember();
   const auto older = join({.instance = "i"});
   const auto leaderAgain = join({.memberId = leader.id});
   const auto parked = sync(older->memberId, 2);
@@ -105,7 +107,7 @@ TEST_F(StaticMember, FencesThePendingSyncOfItsPreviousInstanceAndRestartsTheReba
 }
 
 TEST_F(StaticMember, TriggersARebalanceIfRejoiningChangesTheProtocol) {
-  const Joined before = stableMember({.instance = "i", .protocols = {{"a", ""}, {"b", ""}}});
+  const JoinedMember before = stableMember({.instance = "i", .protocols = {{"a", ""}, {"b", ""}}});
   const auto again = join({.instance = "i", .protocols = {{"b", ""}, {"a", ""}}});
   ASSERT_TRUE(again.hasResponse());
   EXPECT_EQ(again->generationId, before.generation + 1);
@@ -114,7 +116,7 @@ TEST_F(StaticMember, TriggersARebalanceIfRejoiningChangesTheProtocol) {
 }
 
 TEST_F(StaticMember, KeepsItsOldMemberIdIfTheRejoinCannotBeStored) {
-  const Joined before = stableStatic();
+  const JoinedMember before = stableStatic();
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
   const auto again = join({.instance = "i"});
   EXPECT_EQ(again->errorCode, ErrorCode::CoordinatorNotAvailable);
@@ -135,7 +137,7 @@ TEST_F(StaticMember, CanBeRemovedByInstanceIdAlone) {
 }
 
 TEST_F(StaticMember, IsKeptThroughARebalanceThatItMisses) {
-  const Joined member = stableStatic(60'000);
+  const JoinedMember member = stableStatic(60'000);
   const auto other = joinTwice({.session = 60'000, .rebalance = 20'000});
   ASSERT_FALSE(other.hasResponse());
   advance(60s);  // the rebalance timeout and the member's session both expire
@@ -144,7 +146,7 @@ TEST_F(StaticMember, IsKeptThroughARebalanceThatItMisses) {
 }
 
 TEST_F(StaticMember, AnAllStaticGroupKeepsMembersThatDoNotRejoin) {
-  const Joined first = stableMember({.instance = "a", .session = 600'000, .rebalance = 5'000});
+  const JoinedMember first = stableMember({.instance = "a", .session = 600'000, .rebalance = 5'000});
   const auto second = join({.instance = "b", .session = 600'000, .rebalance = 5'000});
   advance(5s);  // "a" did not rejoin but is kept, so the new generation has both members
   ASSERT_TRUE(second.hasResponse());
@@ -162,7 +164,8 @@ TEST_F(StaticMember, ARebalanceTimeoutOfZeroDoesNotSpin) {
   value.leader = "a";
   for (const char* id : {"a", "b"}) {
     value.members.emplace_back();
-    value.members.back().memberId = value.members.back().clientId = id;
+    value.members.back().memberId = id;
+    value.members.back().clientId = id;
     value.members.back().groupInstanceId = id;
     value.members.back().sessionTimeout = 30'000;
     value.members.back().rebalanceTimeout = 0;
@@ -185,7 +188,7 @@ TEST_F(StaticMember, CannotJoinWithAPendingMemberId) {
 }
 
 TEST_F(StaticMember, RejoinsAfterABrokerRestart) {
-  const Joined before = stableStatic();
+  const JoinedMember before = stableStatic();
   restart();
   EXPECT_EQ(heartbeat(before.id, before.generation, "i"), ErrorCode::None);
   const auto again = join({.instance = "i"});

@@ -17,7 +17,7 @@ TEST_F(Sync, ReturnsEachMemberItsOwnAssignment) {
 }
 
 TEST_F(Sync, AMemberOmittedByTheLeaderGetsAnEmptyAssignment) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   EXPECT_EQ(sync(first.id, 2, {{first.id, "A"}, {"ghost", "G"}})->assignment.text(), "A");
@@ -48,7 +48,7 @@ TEST_F(Sync, RejectsUnknownMembersWrongGenerationsAndOtherProtocols) {
 }
 
 TEST_F(Sync, WaitingFollowersMustRejoinWhenTheRebalanceRestarts) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto waiting = sync(second->memberId, 2);
@@ -60,7 +60,7 @@ TEST_F(Sync, WaitingFollowersMustRejoinWhenTheRebalanceRestarts) {
 }
 
 TEST_F(Sync, FailsTheOlderRequestWhenAMemberSyncsTwice) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto older = sync(second->memberId, 2);
@@ -71,7 +71,7 @@ TEST_F(Sync, FailsTheOlderRequestWhenAMemberSyncsTwice) {
 }
 
 TEST_F(Sync, TheAssignmentResetsTheSessionTimeout) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto waiting = sync(second->memberId, 2);
@@ -85,7 +85,7 @@ TEST_F(Sync, TheAssignmentResetsTheSessionTimeout) {
 }
 
 TEST_F(Sync, RemovesMembersThatJoinButNeverSync) {
-  const Joined first = stableMember({.session = 100'000, .rebalance = 20'000});
+  const JoinedMember first = stableMember({.session = 100'000, .rebalance = 20'000});
   const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
   const auto again = join({.memberId = first.id, .session = 100'000, .rebalance = 20'000});
   const auto waiting = sync(second->memberId, 2);  // the leader stays silent
@@ -97,7 +97,7 @@ TEST_F(Sync, RemovesMembersThatJoinButNeverSync) {
 }
 
 TEST_F(Sync, RemovesAFollowerThatNeverSyncsEvenIfTheGroupIsStable) {
-  const Joined first = stableMember({.session = 100'000, .rebalance = 20'000});
+  const JoinedMember first = stableMember({.session = 100'000, .rebalance = 20'000});
   const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
   const auto again = join({.memberId = first.id, .session = 100'000, .rebalance = 20'000});
   EXPECT_EQ(sync(first.id, 2)->errorCode, ErrorCode::None);
@@ -129,7 +129,7 @@ TEST_F(Sync, RejectsAnAssignmentTooLargeForABatch) {
 // --- heartbeats and sessions -----------------------------------------------------------------------------------------
 
 TEST_F(Sync, RemovesAMemberOnlyWhenItsHeartbeatsStop) {
-  const Joined member = stableMember({.session = 10'000});
+  const JoinedMember member = stableMember({.session = 10'000});
   for (int i = 0; i < 5; ++i) {
     advance(9s);
     EXPECT_EQ(heartbeat(member.id, member.generation), ErrorCode::None);
@@ -163,10 +163,10 @@ TEST_F(Sync, AMemberFailureTriggersARebalance) {
 }
 
 TEST_F(Sync, OffsetCommitsKeepTheSessionAlive) {
-  const Joined member = stableMember({.session = 10'000});
+  const JoinedMember member = stableMember({.session = 10'000});
   for (int i = 0; i < 3; ++i) {
     advance(9s);
-    EXPECT_EQ(outcome(commit(member.id, member.generation)), ErrorCode::None);
+    EXPECT_EQ(commitError(commit(member.id, member.generation)), ErrorCode::None);
   }
   EXPECT_EQ(state(), GroupState::Stable);
 }
@@ -174,7 +174,7 @@ TEST_F(Sync, OffsetCommitsKeepTheSessionAlive) {
 // --- leaving ---------------------------------------------------------------------------------------------------------
 
 TEST_F(Sync, TheGroupBecomesEmptyWhenItsLastMemberLeaves) {
-  const Joined member = stableMember();
+  const JoinedMember member = stableMember();
   const auto left = leave(member.id);
   EXPECT_EQ(left->errorCode, ErrorCode::None);
   EXPECT_EQ(left->members.front().errorCode, ErrorCode::None);
@@ -240,7 +240,7 @@ TEST_F(Sync, ABatchLeaveTriggersARebalanceIfAnyMemberIsKnown) {
 }
 
 TEST_F(Sync, FailsTheParkedRequestsOfARemovedMember) {
-  const Joined first = stableMember();
+  const JoinedMember first = stableMember();
   const auto second = joinTwice({});
   const auto again = join({.memberId = first.id});
   const auto parked = sync(second->memberId, 2);

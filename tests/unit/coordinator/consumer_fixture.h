@@ -14,7 +14,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
 /// What a client knows about its membership.
-struct Peer {
+struct TestConsumer {
   std::string id = {};
   std::optional<std::string> instance = {};
   std::vector<std::string> topics = {"t"};
@@ -24,7 +24,7 @@ struct Peer {
   Assignment owned = {};
 };
 
-inline std::vector<std::int32_t> numbersOf(const Assignment& assignment) {
+inline std::vector<std::int32_t> partitionNumbers(const Assignment& assignment) {
   std::vector<std::int32_t> numbers;
   for (const PartitionId& partition : assignment) numbers.push_back(partition.index);
   return numbers;
@@ -36,27 +36,27 @@ class ConsumerFixture : public GroupFixture {
 
   ConsumerFixture() {
     config_.assignmentInterval.value = Millis(0);
-    topics_.add("t", 1, 4);
-    publish();
+    topics_.add("t", /*id=*/1, /*partitions=*/4);
+    publishMetadata();
   }
 
-  void publish(const std::vector<std::string>& deleted = {}) {
+  void publishMetadata(const std::vector<std::string>& deleted = {}) {
     initialTopics_ = topics_.image();
     const auto names = deleted.empty() ? nullptr : std::make_shared<const std::vector<std::string>>(deleted);
     runtime_->shard().onTopics(initialTopics_, names, runtime_->moment());
   }
 
   /// Returns a request that reports no change.
-  static ConsumerGroupHeartbeatRequest emptyRequest(const Peer& peer) {
-    return {.groupId = "g", .memberId = peer.id, .memberEpoch = peer.epoch, .instanceId = peer.instance};
+  static ConsumerGroupHeartbeatRequest emptyRequest(const TestConsumer& consumer) {
+    return {.groupId = "g", .memberId = consumer.id, .memberEpoch = consumer.epoch, .instanceId = consumer.instance};
   }
-  static ConsumerGroupHeartbeatRequest fullRequest(const Peer& peer) {
-    ConsumerGroupHeartbeatRequest request = emptyRequest(peer);
+  static ConsumerGroupHeartbeatRequest fullRequest(const TestConsumer& consumer) {
+    ConsumerGroupHeartbeatRequest request = emptyRequest(consumer);
     request.rebalanceTimeoutMs = static_cast<std::int32_t>(kRebalanceTimeout.count());
-    request.subscribedTopicNames = peer.topics;
-    request.subscribedTopicRegex = peer.pattern;
-    request.serverAssignor = peer.assignor;
-    groupByTopic(peer.owned, request.topicPartitions.emplace());
+    request.subscribedTopicNames = consumer.topics;
+    request.subscribedTopicRegex = consumer.pattern;
+    request.serverAssignor = consumer.assignor;
+    groupByTopic(consumer.owned, request.topicPartitions.emplace());
     return request;
   }
   Call<ConsumerGroupHeartbeatResponse> send(ConsumerGroupHeartbeatRequest request) {
@@ -68,25 +68,25 @@ class ConsumerFixture : public GroupFixture {
     return call;
   }
   /// Sends every field, and adopts the response.
-  ErrorCode beat(Peer& peer) {
-    const auto response = send(fullRequest(peer));
+  ErrorCode sendHeartbeat(TestConsumer& consumer) {
+    const auto response = send(fullRequest(consumer));
     if (response->errorCode != ErrorCode::None) return response->errorCode;
-    peer.epoch = response->memberEpoch;
-    peer.owned = flattened(response->assignment.value().topicPartitions);
+    consumer.epoch = response->memberEpoch;
+    consumer.owned = flattened(response->assignment.value().topicPartitions);
     return ErrorCode::None;
   }
-  ErrorCode quit(Peer peer, std::int32_t epoch = kLeaveEpoch) {
-    peer.epoch = epoch;
-    return send(emptyRequest(peer))->errorCode;
+  ErrorCode sendLeave(TestConsumer consumer, std::int32_t epoch = kLeaveEpoch) {
+    consumer.epoch = epoch;
+    return send(emptyRequest(consumer))->errorCode;
   }
   /// Lets the members revoke, confirm and receive.
-  void settle(std::initializer_list<Peer*> peers) {
+  void reconcile(std::initializer_list<TestConsumer*> members) {
     for (int round = 0; round < 4; ++round)
-      for (Peer* peer : peers) EXPECT_EQ(beat(*peer), ErrorCode::None) << peer->id;
+      for (TestConsumer* consumer : members) EXPECT_EQ(sendHeartbeat(*consumer), ErrorCode::None) << consumer->id;
   }
   /// Commits an offset of topic "t".
-  ErrorCode commitAs(const std::string& member, std::int32_t epoch, std::int32_t partition, RequestInfo info = {9},
-                     std::string metadata = {}) {
+  ErrorCode commitAs(const std::string& member, std::int32_t epoch, std::int32_t partition,
+                     RequestInfo info = {.version = 9}, std::string metadata = {}) {
     const OffsetCommitRequest request{
         .groupId = "g",
         .generationIdOrMemberEpoch = epoch,
@@ -98,7 +98,7 @@ class ConsumerFixture : public GroupFixture {
     runtime_->run([&](GroupShard& shard, Moment now) {
       return shard.offsetManager().commitOffsets(info, request, call.callback(), now);
     });
-    return outcome(call);
+    return commitError(call);
   }
   /// Answers the oldest PatternQuery as a search of the current metadata would.
   void resolve(std::vector<std::string> matches, std::optional<std::int64_t> version = {}) {
@@ -110,13 +110,13 @@ class ConsumerFixture : public GroupFixture {
   }
 
   [[nodiscard]] bool isConsumerGroup() const { return runtime_->shard().groups().contains("g") && group() == nullptr; }
-  [[nodiscard]] const ConsumerGroup& consumers() const {
+  [[nodiscard]] const ConsumerGroup& consumerGroup() const {
     return std::get<ConsumerGroup>(runtime_->shard().groups().at("g"));
   }
 
   TestTopics topics_;
-  Peer a_{.id = "a"};
-  Peer b_{.id = "b"};
+  TestConsumer memberA_{.id = "a"};
+  TestConsumer memberB_{.id = "b"};
 };
 
 }  // namespace klamm::broker::coordinator

@@ -12,8 +12,8 @@ class ConsumerGroups : public ConsumerFixture {
  protected:
   /// Member a owns everything in epoch 2. Member b has joined in epoch 3, and a does not know that yet.
   void secondMemberJoins() {
-    ASSERT_EQ(beat(a_), ErrorCode::None);
-    ASSERT_EQ(beat(b_), ErrorCode::None);
+    ASSERT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+    ASSERT_EQ(sendHeartbeat(memberB_), ErrorCode::None);
   }
   /// Runs the oldest AssignmentQuery, as the compute thread would.
   void finishAssignment() {
@@ -34,78 +34,79 @@ class ConsumerGroups : public ConsumerFixture {
 
 TEST_F(ConsumerGroups, APartitionMovesOnlyAfterItsOwnerConfirms) {
   secondMemberJoins();
-  EXPECT_EQ(std::pair(a_.epoch, b_.epoch), std::pair(2, 3));
-  EXPECT_THAT(b_.owned, IsEmpty());
-  beat(a_);
-  EXPECT_THAT(numbersOf(a_.owned), ElementsAre(0, 1));
-  EXPECT_EQ(a_.epoch, 2);
-  beat(b_);
-  EXPECT_THAT(b_.owned, IsEmpty());
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Reconciling);
-  beat(a_);
-  beat(b_);
-  EXPECT_THAT(numbersOf(b_.owned), ElementsAre(2, 3));
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Stable);
+  EXPECT_EQ(std::pair(memberA_.epoch, memberB_.epoch), std::pair(2, 3));
+  EXPECT_THAT(memberB_.owned, IsEmpty());
+  sendHeartbeat(memberA_);
+  EXPECT_THAT(partitionNumbers(memberA_.owned), ElementsAre(0, 1));
+  EXPECT_EQ(memberA_.epoch, 2);
+  sendHeartbeat(memberB_);
+  EXPECT_THAT(memberB_.owned, IsEmpty());
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Reconciling);
+  sendHeartbeat(memberA_);
+  sendHeartbeat(memberB_);
+  EXPECT_THAT(partitionNumbers(memberB_.owned), ElementsAre(2, 3));
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Stable);
 
   const std::size_t appends = writer_.appends;
-  EXPECT_FALSE(send(emptyRequest(a_))->assignment);
+  EXPECT_FALSE(send(emptyRequest(memberA_))->assignment);
   EXPECT_EQ(writer_.appends, appends);
 }
 
 /// An unclean election can leave a compacted log without the records that would have resolved these contradictions.
 TEST_F(ConsumerGroups, AGroupThatIsLoadedWithContradictoryRecordsIsServed) {
-  settle({&a_, &b_});
-  CurrentAssignment current = consumers().member("a")->current;
-  b_.epoch = current.epoch = 100;
+  reconcile({&memberA_, &memberB_});
+  CurrentAssignment current = consumerGroup().member("a")->current;
+  memberB_.epoch = 100;
+  current.epoch = 100;
   runtime_->run([&](GroupShard&, Moment) { return GroupResult{.records = {ConsumerRecord::of("g", "b", current)}}; });
   restart();
-  EXPECT_EQ(beat(b_), ErrorCode::None);
+  EXPECT_EQ(sendHeartbeat(memberB_), ErrorCode::None);
 }
 
 TEST_F(ConsumerGroups, LostHeartbeatResponse) {
   secondMemberJoins();
-  beat(a_);
-  EXPECT_EQ(send(fullRequest(a_))->memberEpoch, 3);  // the response that is lost
-  EXPECT_EQ(send(emptyRequest(a_))->errorCode, ErrorCode::FencedMemberEpoch);
-  Peer greedy = a_;
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(send(fullRequest(memberA_))->memberEpoch, 3);  // the response that is lost
+  EXPECT_EQ(send(emptyRequest(memberA_))->errorCode, ErrorCode::FencedMemberEpoch);
+  TestConsumer greedy = memberA_;
   greedy.owned.push_back({TestTopics::idOf(1), 2});
-  EXPECT_EQ(beat(greedy), ErrorCode::FencedMemberEpoch);
-  EXPECT_EQ(beat(a_), ErrorCode::None);
-  EXPECT_EQ(a_.epoch, 3);
+  EXPECT_EQ(sendHeartbeat(greedy), ErrorCode::FencedMemberEpoch);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+  EXPECT_EQ(memberA_.epoch, 3);
 }
 
 TEST_F(ConsumerGroups, SlowRevocation) {
   secondMemberJoins();
-  Peer blocked = a_;
-  beat(a_);
+  TestConsumer blocked = memberA_;
+  sendHeartbeat(memberA_);
   restart();  // the deadline survives a new coordinator
   for (int second = 0; second < 30; second += 10) {
     EXPECT_EQ(send(emptyRequest(blocked))->errorCode, ErrorCode::None);
     EXPECT_EQ(send(fullRequest(blocked))->memberEpoch, 2);
-    beat(b_);
-    EXPECT_THAT(b_.owned, IsEmpty());
+    sendHeartbeat(memberB_);
+    EXPECT_THAT(memberB_.owned, IsEmpty());
     advance(10s);
   }
-  EXPECT_EQ(beat(blocked), ErrorCode::UnknownMemberId);
-  beat(b_);
-  EXPECT_EQ(b_.owned.size(), 4U);
+  EXPECT_EQ(sendHeartbeat(blocked), ErrorCode::UnknownMemberId);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(memberB_.owned.size(), 4U);
 }
 
 TEST_F(ConsumerGroups, RejoinAfterFence) {
-  settle({&a_, &b_});
-  a_.epoch = 9;
-  EXPECT_EQ(beat(a_), ErrorCode::FencedMemberEpoch);
-  Peer again{.id = "a"};
-  EXPECT_EQ(beat(again), ErrorCode::None);
-  EXPECT_EQ(again.owned, a_.owned);
+  reconcile({&memberA_, &memberB_});
+  memberA_.epoch = 9;
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::FencedMemberEpoch);
+  TestConsumer again{.id = "a"};
+  EXPECT_EQ(sendHeartbeat(again), ErrorCode::None);
+  EXPECT_EQ(again.owned, memberA_.owned);
   EXPECT_EQ(again.epoch, 3);
 }
 
 TEST_F(ConsumerGroups, LeaveBeforeFirstResponse) {
   writer_.autoCommit = false;
-  const auto joined = send(fullRequest(a_));
+  const auto joined = send(fullRequest(memberA_));
   const auto left = send(emptyRequest({.id = "a", .epoch = kLeaveEpoch}));
-  const auto rejoined = send(fullRequest(a_));
+  const auto rejoined = send(fullRequest(memberA_));
   EXPECT_FALSE(joined.hasResponse());
   writer_.commitAll();
   EXPECT_EQ(left->errorCode, ErrorCode::None);
@@ -115,106 +116,111 @@ TEST_F(ConsumerGroups, LeaveBeforeFirstResponse) {
 
 TEST_F(ConsumerGroups, CommitWithOlderEpoch) {
   secondMemberJoins();
-  beat(a_);
-  EXPECT_EQ(commitAs("a", 2, 3), ErrorCode::None) << "while it is being revoked";
-  settle({&a_, &b_});
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/3), ErrorCode::None) << "while it is being revoked";
+  reconcile({&memberA_, &memberB_});
   restart();
-  EXPECT_EQ(commitAs("a", 2, 0), ErrorCode::None);
-  EXPECT_EQ(commitAs("a", 2, 3), ErrorCode::StaleMemberEpoch);
-  EXPECT_EQ(commitAs("a", 2, 3, {9}, std::string(5000, 'm')), ErrorCode::StaleMemberEpoch)
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/0), ErrorCode::None);
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/3), ErrorCode::StaleMemberEpoch);
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/3, {.version = 9}, std::string(5000, 'm')),
+            ErrorCode::StaleMemberEpoch)
       << "also with large metadata";
-  EXPECT_EQ(commitAs("a", 3, 3), ErrorCode::None) << "the current epoch may commit any partition";
-  EXPECT_EQ(commitAs("a", 4, 0), ErrorCode::StaleMemberEpoch);
-  quit(b_);
-  settle({&a_});
-  EXPECT_EQ(commitAs("a", 2, 3), ErrorCode::StaleMemberEpoch) << "another member has owned it since";
-  EXPECT_EQ(commitAs("a", 2, 3, {.version = 5, .producer = {7, 0}}), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(commitAs("a", 2, 3, {.version = 6, .producer = {7, 0}}), ErrorCode::StaleMemberEpoch);
-  EXPECT_EQ(commitAs("", -1, 3, {.version = 2, .producer = {7, 0}}), ErrorCode::None);
+  EXPECT_EQ(commitAs("a", /*epoch=*/3, /*partition=*/3), ErrorCode::None)
+      << "the current epoch may commit any partition";
+  EXPECT_EQ(commitAs("a", /*epoch=*/4, /*partition=*/0), ErrorCode::StaleMemberEpoch);
+  sendLeave(memberB_);
+  reconcile({&memberA_});
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/3), ErrorCode::StaleMemberEpoch)
+      << "another member has owned it since";
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/3, {.version = 5, .producer = {7, 0}}),
+            ErrorCode::IllegalGeneration);
+  EXPECT_EQ(commitAs("a", /*epoch=*/2, /*partition=*/3, {.version = 6, .producer = {7, 0}}),
+            ErrorCode::StaleMemberEpoch);
+  EXPECT_EQ(commitAs("", /*epoch=*/-1, /*partition=*/3, {.version = 2, .producer = {7, 0}}), ErrorCode::None);
   EXPECT_EQ(fetchAs("a", 3), ErrorCode::StaleMemberEpoch);
   EXPECT_EQ(fetchAs("a", 4), ErrorCode::None);
   EXPECT_EQ(fetchAs({}, -1), ErrorCode::None);
 }
 
 TEST_F(ConsumerGroups, UnknownTopicId) {
-  a_.topics = {"t", "later"};
-  beat(a_);
+  memberA_.topics = {"t", "later"};
+  sendHeartbeat(memberA_);
   topics_.remove(1);
-  topics_.add("t", 2, 1);
-  publish({"t"});
-  beat(a_);
-  EXPECT_THAT(a_.owned, IsEmpty()) << "the old topic is revoked first";
-  beat(a_);
-  EXPECT_EQ(a_.owned, (Assignment{{TestTopics::idOf(2), 0}}));
+  topics_.add("t", /*id=*/2, /*partitions=*/1);
+  publishMetadata({"t"});
+  sendHeartbeat(memberA_);
+  EXPECT_THAT(memberA_.owned, IsEmpty()) << "the old topic is revoked first";
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(memberA_.owned, (Assignment{{TestTopics::idOf(2), 0}}));
   topics_.addPartition(2);
-  publish();
-  EXPECT_EQ(flattened(send(emptyRequest(a_))->assignment->topicPartitions).size(), 2U);
+  publishMetadata();
+  EXPECT_EQ(flattened(send(emptyRequest(memberA_))->assignment->topicPartitions).size(), 2U);
   topics_.add("later", 3);
-  publish();
-  settle({&a_});
-  EXPECT_EQ(a_.owned.size(), 3U);
+  publishMetadata();
+  reconcile({&memberA_});
+  EXPECT_EQ(memberA_.owned.size(), 3U);
   topics_.add("unrelated", 4);
-  publish();
-  EXPECT_EQ(send(emptyRequest(a_))->memberEpoch, a_.epoch);
+  publishMetadata();
+  EXPECT_EQ(send(emptyRequest(memberA_))->memberEpoch, memberA_.epoch);
 }
 
 TEST_F(ConsumerGroups, StaticRestart) {
-  a_.instance = "i";
-  EXPECT_EQ(send(fullRequest(a_))->errorCode, ErrorCode::None);  // lost, so the member joins again
-  settle({&a_, &b_});
-  Peer second{.id = "a2", .instance = "i"};
-  EXPECT_EQ(beat(second), ErrorCode::UnreleasedInstanceId);
-  EXPECT_EQ(quit(a_, kStaticLeaveEpoch), ErrorCode::None);
+  memberA_.instance = "i";
+  EXPECT_EQ(send(fullRequest(memberA_))->errorCode, ErrorCode::None);  // lost, so the member joins again
+  reconcile({&memberA_, &memberB_});
+  TestConsumer second{.id = "a2", .instance = "i"};
+  EXPECT_EQ(sendHeartbeat(second), ErrorCode::UnreleasedInstanceId);
+  EXPECT_EQ(sendLeave(memberA_, kStaticLeaveEpoch), ErrorCode::None);
   restart();
-  EXPECT_EQ(beat(second), ErrorCode::None);
-  EXPECT_EQ(std::pair(second.epoch, second.owned), std::pair(a_.epoch, a_.owned));
-  EXPECT_EQ(beat(a_), ErrorCode::FencedInstanceId);
+  EXPECT_EQ(sendHeartbeat(second), ErrorCode::None);
+  EXPECT_EQ(std::pair(second.epoch, second.owned), std::pair(memberA_.epoch, memberA_.owned));
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::FencedInstanceId);
 
-  quit(second, kStaticLeaveEpoch);
+  sendLeave(second, kStaticLeaveEpoch);
   advance(44s);
-  beat(b_);
-  EXPECT_EQ(b_.owned.size(), 2U);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(memberB_.owned.size(), 2U);
   advance(1s);
-  beat(b_);
-  EXPECT_EQ(b_.owned.size(), 4U);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(memberB_.owned.size(), 4U);
 }
 
 TEST_F(ConsumerGroups, StaleRegex) {
-  a_.topics.clear();
-  a_.pattern = "old";
-  beat(a_);
-  a_.pattern = "t.*";
-  beat(a_);
-  beat(a_);
+  memberA_.topics.clear();
+  memberA_.pattern = "old";
+  sendHeartbeat(memberA_);
+  memberA_.pattern = "t.*";
+  sendHeartbeat(memberA_);
+  sendHeartbeat(memberA_);
   ASSERT_EQ(queries_.size(), 2U) << "one for each pattern";
   const std::size_t appends = writer_.appends;
   resolve({"t"});  // for the old pattern
   const std::int64_t searched = topics_.image()->offset();
   topics_.add("t2", 2);
-  publish();
+  publishMetadata();
   resolve({"t"}, searched);
   EXPECT_EQ(writer_.appends, appends);
-  beat(a_);
+  sendHeartbeat(memberA_);
   resolve({"t", "t2"});
-  beat(a_);
-  EXPECT_EQ(a_.owned.size(), 5U);
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(memberA_.owned.size(), 5U);
   EXPECT_THAT(queries_, IsEmpty());
 
-  a_.pattern = "";
-  settle({&a_});
-  EXPECT_THAT(a_.owned, IsEmpty());
-  EXPECT_FALSE(consumers().isSubscribedTo("t"));
+  memberA_.pattern = "";
+  reconcile({&memberA_});
+  EXPECT_THAT(memberA_.owned, IsEmpty());
+  EXPECT_FALSE(consumerGroup().isSubscribedTo("t"));
 }
 
 TEST_F(ConsumerGroups, ARemovalIsRetriedUntilTheLogAcceptsIt) {
-  beat(a_);
+  sendHeartbeat(memberA_);
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  EXPECT_EQ(beat(b_), ErrorCode::CoordinatorNotAvailable);
+  EXPECT_EQ(sendHeartbeat(memberB_), ErrorCode::CoordinatorNotAvailable);
   advance(45s);
-  EXPECT_EQ(consumers().members().size(), 1U);
+  EXPECT_EQ(consumerGroup().members().size(), 1U);
   writer_.refuseWith.reset();
   advance(1s);
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Empty);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Empty);
 }
 
 TEST_F(ConsumerGroups, AppliesTheGroupsOwnSettingsWithinTheBrokersLimits) {
@@ -222,64 +228,65 @@ TEST_F(ConsumerGroups, AppliesTheGroupsOwnSettingsWithinTheBrokersLimits) {
   topics_.configureGroup("g", "consumer.session.timeout.ms", "1");
   topics_.configureGroup("g", "consumer.heartbeat.interval.ms", "700");
   topics_.configureGroup("g", "consumer.assignment.interval.ms", "1000");
-  publish();
+  publishMetadata();
   secondMemberJoins();
   advance(999ms);
-  EXPECT_EQ(send(emptyRequest(b_))->heartbeatIntervalMs, 700);
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning);
+  EXPECT_EQ(send(emptyRequest(memberB_))->heartbeatIntervalMs, 700);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Assigning);
   advance(1ms);
-  beat(b_);
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Reconciling);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Reconciling);
   advance(999ms);
-  EXPECT_NE(consumers().member("a"), nullptr);
+  EXPECT_NE(consumerGroup().member("a"), nullptr);
   advance(1ms);
-  EXPECT_EQ(consumers().member("a"), nullptr);
+  EXPECT_EQ(consumerGroup().member("a"), nullptr);
 }
 
 TEST_F(ConsumerGroups, ByDefaultASecondMemberHasPartitionsAfterOneSecond) {
   config_ = GroupConfig::from(*config::BrokerConfig::make({}));
-  const Millis interval(send(fullRequest(a_))->heartbeatIntervalMs);
+  const Millis interval(send(fullRequest(memberA_))->heartbeatIntervalMs);
   secondMemberJoins();
   for (Millis waited = 0ms; waited < 1s; waited += interval) {
     advance(interval);
-    beat(b_);  // just before the other member learns of the change
-    beat(a_);
-    beat(a_);  // a client confirms a revocation at once
+    sendHeartbeat(memberB_);  // just before the other member learns of the change
+    sendHeartbeat(memberA_);
+    sendHeartbeat(memberA_);  // a client confirms a revocation at once
   }
-  EXPECT_EQ(b_.owned.size(), 2U);
+  EXPECT_EQ(memberB_.owned.size(), 2U);
 }
 
 TEST_F(ConsumerGroups, UnsubscribingRevokesBeforeTheNextAssignment) {
   config_.assignmentInterval.value = 10s;
-  beat(a_);
-  a_.topics.clear();
-  beat(a_);
-  EXPECT_THAT(a_.owned, IsEmpty());
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning);
+  sendHeartbeat(memberA_);
+  memberA_.topics.clear();
+  sendHeartbeat(memberA_);
+  EXPECT_THAT(memberA_.owned, IsEmpty());
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Assigning);
 }
 
 TEST_F(ConsumerGroups, TheAssignorWithTheMostVotesIsUsed) {
-  topics_.add("u", 2, 4);
-  publish();
-  a_.topics = b_.topics = {"t", "u"};
-  settle({&a_, &b_});
-  EXPECT_THAT(numbersOf(a_.owned), ElementsAre(0, 1, 2, 3));
-  b_.assignor = "range";
-  settle({&a_, &b_});
-  EXPECT_THAT(numbersOf(a_.owned), ElementsAre(0, 1, 0, 1));
-  a_.assignor = "uniform";
-  beat(a_);
-  EXPECT_EQ(consumers().assignor(config_.assignors), "uniform") << "the broker's order decides a tie";
+  topics_.add("u", /*id=*/2, /*partitions=*/4);
+  publishMetadata();
+  memberA_.topics = {"t", "u"};
+  memberB_.topics = {"t", "u"};
+  reconcile({&memberA_, &memberB_});
+  EXPECT_THAT(partitionNumbers(memberA_.owned), ElementsAre(0, 1, 2, 3));
+  memberB_.assignor = "range";
+  reconcile({&memberA_, &memberB_});
+  EXPECT_THAT(partitionNumbers(memberA_.owned), ElementsAre(0, 1, 0, 1));
+  memberA_.assignor = "uniform";
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(consumerGroup().assignor(config_.assignors), "uniform") << "the broker's order decides a tie";
 }
 
 TEST_F(ConsumerGroups, AFullGroupAdmitsOnlyItsOwnMembers) {
   config_.consumerMaxSize = 1;
-  a_.instance = "i";
-  beat(a_);
-  EXPECT_EQ(beat(b_), ErrorCode::GroupMaxSizeReached);
-  quit(a_, kStaticLeaveEpoch);
-  b_.instance = "i";
-  EXPECT_EQ(beat(b_), ErrorCode::None);
+  memberA_.instance = "i";
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(sendHeartbeat(memberB_), ErrorCode::GroupMaxSizeReached);
+  sendLeave(memberA_, kStaticLeaveEpoch);
+  memberB_.instance = "i";
+  EXPECT_EQ(sendHeartbeat(memberB_), ErrorCode::None);
 }
 
 TEST(ConsumerGroupSettings, OurLowDefaultYieldsToAMinimumThatSuitsKafkas) {
@@ -291,26 +298,26 @@ TEST(ConsumerGroupSettings, OurLowDefaultYieldsToAMinimumThatSuitsKafkas) {
 TEST_F(ConsumerGroups, SubscriptionsAreLimitedPerMemberAndPerGroup) {
   config_.maxMemberTopics = 2;
   config_.maxGroupTopics = 3;
-  a_.topics = {"t", "u", "v"};
-  EXPECT_EQ(beat(a_), ErrorCode::GroupMaxSizeReached);
-  a_.topics = {"t", "u"};
-  b_.topics = {"t", "v"};
-  EXPECT_EQ(beat(a_), ErrorCode::None);
-  EXPECT_EQ(beat(b_), ErrorCode::GroupMaxSizeReached);
-  EXPECT_EQ(beat(a_), ErrorCode::None);
-  quit(a_);
-  EXPECT_EQ(beat(b_), ErrorCode::None);
+  memberA_.topics = {"t", "u", "v"};
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::GroupMaxSizeReached);
+  memberA_.topics = {"t", "u"};
+  memberB_.topics = {"t", "v"};
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+  EXPECT_EQ(sendHeartbeat(memberB_), ErrorCode::GroupMaxSizeReached);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+  sendLeave(memberA_);
+  EXPECT_EQ(sendHeartbeat(memberB_), ErrorCode::None);
 }
 
 TEST_F(ConsumerGroups, OffsetsExpireOnceNobodySubscribes) {
   config_.consumerSessionTimeout.value = config_.offsetsRetention * 2;
-  beat(a_);
-  commitAs("a", a_.epoch, 0);
+  sendHeartbeat(memberA_);
+  commitAs("a", memberA_.epoch, 0);
   advance(config_.offsetsRetention);
-  EXPECT_EQ(fetch(), 0);
-  quit(a_);
+  EXPECT_EQ(fetchOffset(), 0);
+  sendLeave(memberA_);
   advance(config_.offsetsRetentionCheckInterval);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   restart();
   EXPECT_EQ(runtime_->shard().size(), 0U);
 }
@@ -318,17 +325,17 @@ TEST_F(ConsumerGroups, OffsetsExpireOnceNobodySubscribes) {
 TEST_F(ConsumerGroups, ALargeGroupWaitsLongerAndItsTargetsMayExceedOneBatch) {
   writer_.maxBytes = 2'000;
   config_.assignmentInterval.value = 1ms;
-  topics_.add("wide", 2, 200);
-  publish();
+  topics_.add("wide", /*id=*/2, /*partitions=*/200);
+  publishMetadata();
   for (int i = 0; i < 200; ++i) send(fullRequest({.id = std::to_string(i), .topics = {"wide"}}));
   advance(9ms);
-  beat(a_);
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning);
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Assigning);
   advance(1ms);
-  EXPECT_EQ(beat(a_), ErrorCode::None);
-  EXPECT_EQ(consumers().member("199")->target.size(), 1U);
-  EXPECT_EQ(consumers().member("199")->metadata.topics.list().data(),
-            consumers().member("0")->metadata.topics.list().data())
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+  EXPECT_EQ(consumerGroup().member("199")->target.size(), 1U);
+  EXPECT_EQ(consumerGroup().member("199")->metadata.topics.list().data(),
+            consumerGroup().member("0")->metadata.topics.list().data())
       << "equal subscriptions share their memory";
 }
 
@@ -337,14 +344,14 @@ TEST_F(ConsumerGroups, ARejectedTargetIsComputedOnlyOncePerInterval) {
   secondMemberJoins();
   advance(100ms);
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  EXPECT_EQ(beat(a_), ErrorCode::CoordinatorNotAvailable);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::CoordinatorNotAvailable);
   writer_.refuseWith.reset();
   advance(99ms);
-  EXPECT_EQ(beat(a_), ErrorCode::None);
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Assigning);
   advance(1ms);
-  settle({&a_, &b_});
-  EXPECT_EQ(b_.owned.size(), 2U);
+  reconcile({&memberA_, &memberB_});
+  EXPECT_EQ(memberB_.owned.size(), 2U);
 }
 
 TEST_F(ConsumerGroups, ALargeGroupIsAssignedOffTheLoopWhileMembersComeAndGo) {
@@ -352,40 +359,40 @@ TEST_F(ConsumerGroups, ALargeGroupIsAssignedOffTheLoopWhileMembersComeAndGo) {
   secondMemberJoins();
   EXPECT_EQ(assignments_.size(), 1U) << "one at a time";
   finishAssignment();
-  beat(a_);
-  EXPECT_EQ(a_.owned.size(), 4U) << "a result counts although b has joined since";
-  quit(a_);
+  sendHeartbeat(memberA_);
+  EXPECT_EQ(memberA_.owned.size(), 4U) << "a result counts although b has joined since";
+  sendLeave(memberA_);
   finishAssignment();
-  EXPECT_EQ(consumers().member("a"), nullptr);
-  beat(b_);
-  EXPECT_EQ(b_.owned.size(), 2U);
+  EXPECT_EQ(consumerGroup().member("a"), nullptr);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(memberB_.owned.size(), 2U);
   finishAssignment();
-  beat(b_);
-  EXPECT_EQ(b_.owned.size(), 4U);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(memberB_.owned.size(), 4U);
   EXPECT_THAT(assignments_, IsEmpty());
 }
 
 TEST_F(ConsumerGroups, AnOutdatedAssignmentIsComputedAgain) {
   config_.maxAssignedOnLoop = 0;
-  a_.instance = "i";
-  beat(a_);
-  quit(a_, kStaticLeaveEpoch);
-  Peer second{.id = "a2", .instance = "i"};
-  beat(second);
+  memberA_.instance = "i";
+  sendHeartbeat(memberA_);
+  sendLeave(memberA_, kStaticLeaveEpoch);
+  TestConsumer second{.id = "a2", .instance = "i"};
+  sendHeartbeat(second);
   finishAssignment();
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning) << "the member has another id";
-  beat(second);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Assigning) << "the member has another id";
+  sendHeartbeat(second);
   restart();
   finishAssignment();
-  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning) << "the shard was loaded again";
-  beat(second);
-  quit(second);
+  EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Assigning) << "the shard was loaded again";
+  sendHeartbeat(second);
+  sendLeave(second);
   finishAssignment();
-  EXPECT_EQ(consumers().target().epoch, consumers().epoch().epoch) << "the empty group has a newer target";
-  beat(b_);
+  EXPECT_EQ(consumerGroup().target().epoch, consumerGroup().epoch().epoch) << "the empty group has a newer target";
+  sendHeartbeat(memberB_);
   finishAssignment();
-  beat(b_);
-  EXPECT_EQ(b_.owned.size(), 4U);
+  sendHeartbeat(memberB_);
+  EXPECT_EQ(memberB_.owned.size(), 4U);
 }
 
 }  // namespace

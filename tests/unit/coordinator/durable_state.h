@@ -56,8 +56,8 @@ inline std::string describe(const ConsumerGroup& group, const std::vector<std::s
 inline std::string durableState(const GroupShard& shard, const std::vector<std::string>& topics) {
   std::string text;
   for (const auto& [id, any] : shard.groups()) {
-    if (const auto* consumers = std::get_if<ConsumerGroup>(&any)) {
-      text += describe(*consumers, topics);
+    if (const auto* consumerGroup = std::get_if<ConsumerGroup>(&any)) {
+      text += describe(*consumerGroup, topics);
       continue;
     }
     const ClassicGroup& group = std::get<ClassicGroup>(any);

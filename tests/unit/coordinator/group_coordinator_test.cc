@@ -31,14 +31,14 @@ class Coordinator : public ::testing::Test {
         std::make_unique<GroupCoordinator>(kThisBroker, config_, std::move(writer), loop_, compute_, *random_, Log());
   }
 
-  void publish() {
+  void publishMetadata() {
     coordinator_->onTopics(topics_.image());
     coordinator_->onImage(*topics_.image());
     loop_.runPosted();
   }
   void lead(const std::function<std::int32_t(std::int32_t)>& leaderOf = [](std::int32_t) { return kThisBroker; }) {
     topics_.add(std::string(kOffsetsTopic), 100, kPartitions, leaderOf);
-    publish();
+    publishMetadata();
   }
 
   ErrorCode heartbeat(const std::string& group) {
@@ -52,7 +52,8 @@ class Coordinator : public ::testing::Test {
                                    std::size_t protocols = 1) {
     protocol::JoinGroupRequest request;
     request.groupId = group;
-    request.sessionTimeoutMs = request.rebalanceTimeoutMs = session;
+    request.sessionTimeoutMs = session;
+    request.rebalanceTimeoutMs = session;
     request.protocolType = "consumer";
     request.protocols.resize(protocols);
     request.protocols.back().name = "range";
@@ -75,7 +76,7 @@ class Coordinator : public ::testing::Test {
     return error.value();
   }
   /// Returns each group's error code and the number of topics for which it has offsets.
-  std::vector<std::pair<ErrorCode, std::size_t>> fetch(const std::vector<std::string>& groups) {
+  std::vector<std::pair<ErrorCode, std::size_t>> fetchOffset(const std::vector<std::string>& groups) {
     std::vector<protocol::OffsetFetchRequest::OffsetFetchRequestGroup> requests(groups.size());
     for (std::size_t i = 0; i < groups.size(); ++i) {
       requests[i].groupId = groups[i];
@@ -108,17 +109,17 @@ TEST_F(Coordinator, StartsOverIfOneImageReplacesTheOffsetsTopic) {
   lead();
   topics_.remove(100);
   topics_.add(std::string(kOffsetsTopic), 101, 3);
-  publish();
+  publishMetadata();
   for (std::int32_t partition = 0; partition < kPartitions; ++partition)
     EXPECT_EQ(commit(groupOn(partition)), ErrorCode::None) << partition;
 }
 
 TEST_F(Coordinator, ReturnsNotCoordinatorWithoutTheOffsetsTopic) {
-  publish();
+  publishMetadata();
   EXPECT_EQ(heartbeat("g"), ErrorCode::NotCoordinator);
   EXPECT_EQ(join("g").errorCode, ErrorCode::NotCoordinator);
   EXPECT_EQ(commit("g"), ErrorCode::NotCoordinator);
-  EXPECT_EQ(fetch({"g"}).front().first, ErrorCode::NotCoordinator);
+  EXPECT_EQ(fetchOffset({"g"}).front().first, ErrorCode::NotCoordinator);
 }
 
 TEST_F(Coordinator, CoordinatesTheGroupsOfThePartitionsThatItLeads) {
@@ -163,12 +164,12 @@ TEST_F(Coordinator, RejectsRequestsThatListTooManyMembers) {
 TEST_F(Coordinator, ReturnsGroupsFromSeveralShardsInRequestOrder) {
   lead();
   EXPECT_EQ(commit(groupOn(5)), ErrorCode::None);
-  const auto found = fetch({groupOn(2), groupOn(5), groupOn(7)});
+  const auto found = fetchOffset({groupOn(2), groupOn(5), groupOn(7)});
   ASSERT_EQ(found.size(), 3U);
   EXPECT_EQ(found[0].second, 0U);
   EXPECT_EQ(found[1].second, 1U);
   EXPECT_EQ(found[2].second, 0U);
-  EXPECT_TRUE(fetch({}).empty());
+  EXPECT_TRUE(fetchOffset({}).empty());
 }
 
 TEST_F(Coordinator, ListsTheGroupsOfAllItsShards) {
@@ -216,10 +217,10 @@ TEST_F(Coordinator, ALargeGroupGetsItsAssignmentFromTheComputeThread) {
 }
 
 TEST_F(Coordinator, ConsumerGroupsNeedTheFeatureAndTheProtocol) {
-  publish();
+  publishMetadata();
   EXPECT_FALSE(coordinator_->servesConsumerGroups());
   topics_.apply(protocol::FeatureLevelRecord{"group.version", 1});
-  publish();
+  publishMetadata();
   EXPECT_TRUE(coordinator_->servesConsumerGroups());
   config_ = GroupConfig::from(*config::BrokerConfig::make({{"group.coordinator.rebalance.protocols", "classic"}}));
   GroupCoordinator classicOnly(kThisBroker, config_, std::make_unique<test::MemoryPartitionWriter>(), loop_, compute_,
@@ -243,7 +244,7 @@ TEST_F(Coordinator, ServesOtherShardsWhileOneIsLoading) {
   EXPECT_EQ(heartbeat(group), ErrorCode::None) << "heartbeats must succeed while the group is loading";
   EXPECT_EQ(commit(groupOn(0)), ErrorCode::None);
   loop_.runPosted();
-  EXPECT_EQ(fetch({group}).front(), std::pair(ErrorCode::None, std::size_t{1}));
+  EXPECT_EQ(fetchOffset({group}).front(), std::pair(ErrorCode::None, std::size_t{1}));
 }
 
 TEST_F(Coordinator, RemovesAMemberWhenItsSessionExpires) {
@@ -264,24 +265,24 @@ TEST_F(Coordinator, RemovesAMemberWhenItsSessionExpires) {
 TEST_F(Coordinator, ForgetsOffsetsOfDeletedTopicsAndOfRecreatedTopics) {
   lead();
   topics_.add("u", 8);
-  publish();
+  publishMetadata();
   commit("g", "t");
   commit("g", "u");
-  EXPECT_EQ(fetch({"g"}).front().second, 2U);
+  EXPECT_EQ(fetchOffset({"g"}).front().second, 2U);
   topics_.remove(7);
-  publish();
-  EXPECT_EQ(fetch({"g"}).front().second, 1U);
+  publishMetadata();
+  EXPECT_EQ(fetchOffset({"g"}).front().second, 1U);
   topics_.remove(8);
   topics_.add("u", 9);
-  publish();
-  EXPECT_EQ(fetch({"g"}).front().second, 0U);
+  publishMetadata();
+  EXPECT_EQ(fetchOffset({"g"}).front().second, 0U);
 }
 
 TEST_F(Coordinator, UnloadsItsGroupsWhenTheOffsetsTopicIsDeleted) {
   lead();
   EXPECT_EQ(commit("g"), ErrorCode::None);
   topics_.remove(100);
-  publish();
+  publishMetadata();
   EXPECT_EQ(commit("g"), ErrorCode::NotCoordinator);
   EXPECT_EQ(coordinator_->groupCount(), 0U);
 }
@@ -293,7 +294,7 @@ TEST_F(Coordinator, ReloadsAShardAfterLosingItsLog) {
   writer_->lose(2);
   EXPECT_EQ(commit(group), ErrorCode::NotCoordinator);
   loop_.advance(1s);
-  EXPECT_EQ(fetch({group}).front(), std::pair(ErrorCode::None, std::size_t{1}));
+  EXPECT_EQ(fetchOffset({group}).front(), std::pair(ErrorCode::None, std::size_t{1}));
 }
 
 TEST_F(Coordinator, FailsPendingRequestsWhenTheBrokerStops) {
@@ -301,7 +302,8 @@ TEST_F(Coordinator, FailsPendingRequestsWhenTheBrokerStops) {
   ASSERT_EQ(join("g").errorCode, ErrorCode::None);
   protocol::JoinGroupRequest request;
   request.groupId = "g";
-  request.sessionTimeoutMs = request.rebalanceTimeoutMs = 10'000;
+  request.sessionTimeoutMs = 10'000;
+  request.rebalanceTimeoutMs = 10'000;
   request.protocolType = "consumer";
   request.protocols.emplace_back();
   request.protocols.back().name = "range";

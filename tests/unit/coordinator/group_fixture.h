@@ -60,7 +60,7 @@ struct JoinOptions {
 };
 
 /// A member that has completed JoinGroup and SyncGroup.
-struct Joined {
+struct JoinedMember {
   std::string id;
   std::int32_t generation = 0;
 };
@@ -73,7 +73,10 @@ class GroupFixture : public ::testing::Test {
   void start() {
     runtime_ = std::make_unique<ShardRuntime<GroupShard>>(kPartition, writer_, config_, clock_, *random_, Log());
     runtime_->onEffect([this](GroupResult::Effect effect) {
-      if (const auto* query = std::get_if<AssignmentQuery>(&effect)) return assignments_.push_back(*query);
+      if (const auto* query = std::get_if<AssignmentQuery>(&effect)) {
+        assignments_.push_back(*query);
+        return;
+      }
       queries_.push_back(std::get<PatternQuery>(effect));
     });
     runtime_->shard().onTopics(initialTopics_, {}, runtime_->moment());
@@ -175,11 +178,11 @@ class GroupFixture : public ::testing::Test {
     });
     return call;
   }
-  static ErrorCode outcome(const Call<OffsetCommitResponse>& call) {
+  static ErrorCode commitError(const Call<OffsetCommitResponse>& call) {
     return call->topics.front().partitions.front().errorCode;
   }
   /// Returns the committed offset of partition 0 of topic "t", or -1 if there is none.
-  std::int64_t fetch(const std::string& group = "g") {
+  std::int64_t fetchOffset(const std::string& group = "g") {
     protocol::OffsetFetchRequest::OffsetFetchRequestGroup request;
     request.groupId = group;
     request.topics.emplace();
@@ -204,7 +207,7 @@ class GroupFixture : public ::testing::Test {
   }
 
   /// Creates a Stable group with one member, whose assignment is "A".
-  Joined stableMember(JoinOptions options = {}) {
+  JoinedMember stableMember(JoinOptions options = {}) {
     const auto joined = joinTwice(std::move(options));
     EXPECT_TRUE(joined.hasResponse());
     EXPECT_EQ(joined->errorCode, ErrorCode::None);
@@ -213,8 +216,8 @@ class GroupFixture : public ::testing::Test {
     return {.id = joined->memberId, .generation = joined->generationId};
   }
   /// Creates a Stable group with two members. The first is the leader.
-  std::pair<Joined, Joined> stablePair() {
-    const Joined first = stableMember();
+  std::pair<JoinedMember, JoinedMember> stablePair() {
+    const JoinedMember first = stableMember();
     const auto second = joinTwice({});
     const auto again = join({.memberId = first.id});
     EXPECT_TRUE(second.hasResponse() && again.hasResponse());

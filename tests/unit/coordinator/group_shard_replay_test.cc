@@ -41,7 +41,7 @@ class Replay : public GroupFixture {
     config_.initialRebalanceDelay = pick(2) == 0 ? 0s : 3s;
     config_.offsetsRetention = 1h;
     start();
-    for (const std::string& topic : kTopics) topics_.add(topic, ++lastTopicId_);
+    for (const std::string& topic : kTopics) createTopic(topic);
     runtime_->shard().onTopics(topics_.image(), {}, runtime_->moment());
     for (int i = 0; i < 8; ++i)
       clients_.push_back({.group = "g" + std::to_string(i % 3),
@@ -106,9 +106,18 @@ class Replay : public GroupFixture {
   /// Performs the client's next action.
   void act(Client& client) {
     if (client.joining || client.syncing) return;
-    if (client.generation < 0) return join(client);
-    if (!client.isAssigned) return sync(client);
-    if (pick(3) == 0) return commitAsMember(client);
+    if (client.generation < 0) {
+      join(client);
+      return;
+    }
+    if (!client.isAssigned) {
+      sync(client);
+      return;
+    }
+    if (pick(3) == 0) {
+      commitAsMember(client);
+      return;
+    }
     HeartbeatRequest request;
     request.groupId = client.group;
     request.memberId = client.id;
@@ -117,7 +126,7 @@ class Replay : public GroupFixture {
     const auto call = send<HeartbeatResponse>([&](GroupShard& shard, auto response, Moment now) {
       return shard.heartbeat(request, std::move(response), now);
     });
-    if (call.hasResponse()) hear(client, call->errorCode);
+    if (call.hasResponse()) handleError(client, call->errorCode);
   }
   void join(Client& client) {
     JoinGroupRequest request;
@@ -225,6 +234,10 @@ class Replay : public GroupFixture {
     (void)send<protocol::DeleteGroupsResponse::DeletableGroupResult>(
         [&](GroupShard& shard, auto response, Moment) { return shard.deleteGroup(group, std::move(response)); });
   }
+  void createTopic(const std::string& name) {
+    ++lastTopicId_;
+    topics_.add(name, lastTopicId_);
+  }
   void changeTopics() {
     const std::string& topic = kTopics[pick(kTopics.size())];
     const image::TopicImage* found = topics_.image()->topic(topic);
@@ -233,7 +246,7 @@ class Replay : public GroupFixture {
       topics_.remove(found->id.high);
       deleted.push_back(topic);
     }
-    if (found == nullptr || pick(2) == 0) topics_.add(topic, ++lastTopicId_);
+    if (found == nullptr || pick(2) == 0) createTopic(topic);
     runtime_->shard().onTopics(topics_.image(),
                                deleted.empty() ? nullptr : std::make_shared<const std::vector<std::string>>(deleted),
                                runtime_->moment());
@@ -251,16 +264,16 @@ class Replay : public GroupFixture {
         client.members.clear();
         for (const auto& member : response.members) client.members.push_back(member.memberId);
       } else {
-        hear(client, response.errorCode);
+        handleError(client, response.errorCode);
       }
     }
     if (client.syncing && client.syncing->hasResponse()) {
       const ErrorCode error = (**std::exchange(client.syncing, std::nullopt)).errorCode;
       client.isAssigned = error == ErrorCode::None;
-      hear(client, error);
+      handleError(client, error);
     }
   }
-  static void hear(Client& client, ErrorCode error) {
+  static void handleError(Client& client, ErrorCode error) {
     if (error == ErrorCode::None) return;
     client.isAssigned = false;
     client.generation = -1;
@@ -294,16 +307,17 @@ class Replay : public GroupFixture {
     const std::vector<LogRecord> records = log();
     const std::string replayed = stateFrom(records);
     const std::size_t dirty = pick(records.size() + 1);
-    EXPECT_EQ(stateFrom(compacted(records, dirty, false)), replayed) << "compacted up to record " << dirty;
-    EXPECT_EQ(stateFrom(compacted(records, records.size(), true)), replayed) << "compacted";
+    EXPECT_EQ(stateFrom(compacted(records, dirty, /*dropsDeletions=*/false)), replayed)
+        << "compacted up to record " << dirty;
+    EXPECT_EQ(stateFrom(compacted(records, records.size(), /*dropsDeletions=*/true)), replayed) << "compacted";
     EXPECT_EQ(withoutRebalances(replayed), durableState(runtime_->shard(), kTopics));
-    ++seen_.compared;
+    ++coverage_.compared;
     for (const auto& [id, any] : runtime_->shard().groups()) {
       const ClassicGroup& group = std::get<ClassicGroup>(any);
       const bool isStable = group.isIn(GroupState::Stable);
-      seen_.stable += isStable && group.members().size() > 1 ? 1 : 0;
-      seen_.later += isStable && group.generation() > 3 ? 1 : 0;
-      seen_.offsets += runtime_->shard().offsets().ofGroup(id) != nullptr ? 1 : 0;
+      coverage_.stable += isStable && group.members().size() > 1 ? 1 : 0;
+      coverage_.later += isStable && group.generation() > 3 ? 1 : 0;
+      coverage_.offsets += runtime_->shard().offsets().ofGroup(id) != nullptr ? 1 : 0;
     }
   }
   /// Masks the groups that are rebalancing in the live shard, because the log holds only their last completed
@@ -335,13 +349,13 @@ class Replay : public GroupFixture {
   bool wasRefused_ = false;
 
   /// Counts what the comparisons covered, because an uneventful history proves nothing.
-  struct Seen {
+  struct Coverage {
     std::size_t compared = 0;
     std::size_t stable = 0;   ///< groups with an assignment for several members
     std::size_t later = 0;    ///< groups that have been through several rebalances
     std::size_t offsets = 0;  ///< groups with offsets
   };
-  Seen seen_;
+  Coverage coverage_;
 };
 
 std::uint64_t numberFrom(const char* variable, std::uint64_t otherwise) {
@@ -353,8 +367,8 @@ std::uint64_t numberFrom(const char* variable, std::uint64_t otherwise) {
 class ReplayRun final : public Replay {
  public:
   void TestBody() override {}
-  void go(std::uint64_t seed) { run(seed); }
-  [[nodiscard]] const Seen& seen() const noexcept { return seen_; }
+  void runSeed(std::uint64_t seed) { run(seed); }
+  [[nodiscard]] const Coverage& coverage() const noexcept { return coverage_; }
 };
 
 TEST(ReplayTest, RestoresExactlyTheLiveState) {
@@ -368,11 +382,11 @@ TEST(ReplayTest, RestoresExactlyTheLiveState) {
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     SCOPED_TRACE("repeat with KLAMM_SEED=" + std::to_string(seed));
     ReplayRun history;
-    history.go(seed);
-    compared += history.seen().compared;
-    stable += history.seen().stable;
-    later += history.seen().later;
-    offsets += history.seen().offsets;
+    history.runSeed(seed);
+    compared += history.coverage().compared;
+    stable += history.coverage().stable;
+    later += history.coverage().later;
+    offsets += history.coverage().offsets;
     if (::testing::Test::HasFailure()) return;
   }
   std::cout << count << " histories, " << compared << " comparisons, of " << stable << " groups with several members, "
@@ -388,7 +402,7 @@ TEST(ReplayTest, RestoresExactlyTheLiveState) {
 class ReplayCases : public Replay {};
 
 TEST_F(ReplayCases, RestoresTheSubscriptionOfTheLatestGeneration) {
-  const Joined first = stableMember({.protocols = {{"range", subscriptionTo({"t0"})}}});
+  const JoinedMember first = stableMember({.protocols = {{"range", subscriptionTo({"t0"})}}});
   const std::vector<std::pair<std::string, std::string>> both = {{"sticky", subscriptionTo({"t0", "t1"})},
                                                                  {"range", subscriptionTo({"t0", "t1"})}};
   const auto again = GroupFixture::join({.memberId = first.id, .protocols = both});
@@ -402,7 +416,7 @@ TEST_F(ReplayCases, RestoresTheSubscriptionOfTheLatestGeneration) {
 }
 
 TEST_F(ReplayCases, AnEmptyGroupStaysEmptyAfterItsRecordWasRejected) {
-  const Joined member = stableMember();
+  const JoinedMember member = stableMember();
   writer_.refuseWith = ErrorCode::KafkaStorageError;
   GroupFixture::leave(member.id);
   EXPECT_EQ(state(), GroupState::Empty);

@@ -56,12 +56,12 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
         if (pick(4) == 0) restartBroker();
         break;
       case 4:
-        if (pick(3) == 0) forget(client);
+        if (pick(3) == 0) crash(client);
         break;
       case 5:
         if (!client.id.empty() && pick(3) == 0) {
           leave(client.id, client.instance);
-          forget(client);
+          crash(client);
         }
         break;
       case 6:
@@ -94,7 +94,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
       client.syncing = sync(client.id, client.generation, assignments);
     } else if (pick(4) == 0) {
       const auto call = commit(client.id, client.generation, static_cast<std::int64_t>(pick(1'000)));
-      EXPECT_TRUE(!call.hasResponse() || outcome(call) != ErrorCode::None || isCurrent(client));
+      EXPECT_TRUE(!call.hasResponse() || commitError(call) != ErrorCode::None || isCurrent(client));
     } else {
       heartbeatOf(client);
     }
@@ -107,10 +107,10 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     request.groupInstanceId = client.instance;
     Call<HeartbeatResponse> call;
     runtime_->run([&](GroupShard& shard, Moment now) { return shard.heartbeat(request, call.callback(), now); });
-    if (call.hasResponse()) heard(client, call->errorCode);
+    if (call.hasResponse()) handleError(client, call->errorCode);
   }
   /// Simulates a client crash, which abandons its pending requests.
-  void forget(StormClient& client) {
+  void crash(StormClient& client) {
     if (client.joining) abandonedJoins_.push_back(*client.joining);
     if (client.syncing) abandonedSyncs_.push_back(*client.syncing);
     StormClient fresh;
@@ -145,7 +145,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     if (now == nullptr || (now->state() != GroupState::Stable && now->state() != GroupState::Empty)) return "";
     if (refusedSinceRecord_) return "";
     return std::string(groupStateName(now->state())) + describeRecord(now->toRecord()) + " offset " +
-           std::to_string(fetch());
+           std::to_string(fetchOffset());
   }
   static std::string describeRecord(const protocol::GroupMetadataValue& value) {
     std::string text = " generation " + std::to_string(value.generation) + " leader " + value.leader.value_or("null") +
@@ -163,7 +163,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
       if (client.joining && client.joining->hasResponse()) {
         const JoinGroupResponse response = **client.joining;
         client.joining.reset();
-        joined(client, response);
+        handleJoinResponse(client, response);
       }
       if (client.syncing && client.syncing->hasResponse()) {
         const SyncGroupResponse response = **client.syncing;
@@ -173,17 +173,20 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
           const std::string given(response.assignment.text());
           EXPECT_TRUE(given.empty() || given.rfind("to ", 0) == 0U) << given;
         } else {
-          heard(client, response.errorCode);
+          handleError(client, response.errorCode);
         }
       }
     }
   }
-  void joined(StormClient& client, const JoinGroupResponse& response) {
+  void handleJoinResponse(StormClient& client, const JoinGroupResponse& response) {
     if (response.errorCode == ErrorCode::MemberIdRequired) {
       client.id = response.memberId;
       return;
     }
-    if (response.errorCode != ErrorCode::None) return heard(client, response.errorCode);
+    if (response.errorCode != ErrorCode::None) {
+      handleError(client, response.errorCode);
+      return;
+    }
     client.id = response.memberId;
     client.generation = response.generationId;
     client.assigned = false;
@@ -200,7 +203,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     EXPECT_EQ(it->second, client.instance.value_or(response.memberId))
         << "two leaders in generation " << response.generationId;
   }
-  void heard(StormClient& client, ErrorCode error) {
+  void handleError(StormClient& client, ErrorCode error) {
     if (error == ErrorCode::None) return;
     client.assigned = false;
     client.generation = -1;
@@ -255,12 +258,12 @@ TEST_P(Storm, EachGenerationHasOneLeaderAndEachRequestOneResponse) {
   writer_.refuseWith.reset();
   writer_.autoCommit = true;
   writer_.commitAll();
-  const auto settled = [&] {
+  const auto isStable = [&] {
     for (const StormClient& client : clients_)
       if (!client.assigned || !isCurrent(client)) return false;
     return state() == GroupState::Stable;
   };
-  for (int round = 0; round < 200 && !settled(); ++round) {
+  for (int round = 0; round < 200 && !isStable(); ++round) {
     for (StormClient& client : clients_) {
       collect();
       act(client);
@@ -268,7 +271,7 @@ TEST_P(Storm, EachGenerationHasOneLeaderAndEachRequestOneResponse) {
     collect();
     advance(1s);
   }
-  EXPECT_TRUE(settled()) << "the group did not settle; state " << groupStateName(state());
+  EXPECT_TRUE(isStable()) << "the group did not become Stable; state " << groupStateName(state());
   for (const auto& call : abandonedJoins_) EXPECT_TRUE(call.hasResponse());
   for (const auto& call : abandonedSyncs_) EXPECT_TRUE(call.hasResponse());
   if (HasFailure()) ADD_FAILURE() << "repeat with KLAMM_SEED=" << GetParam();

@@ -10,9 +10,9 @@
 namespace klamm::broker::coordinator {
 namespace {
 
-using Numbers = std::vector<std::int32_t>;
+using PartitionNumbers = std::vector<std::int32_t>;
 
-std::string assignmentOf(const Numbers& partitions, std::optional<Buffer> userData = {}) {
+std::string assignmentOf(const PartitionNumbers& partitions, std::optional<Buffer> userData = {}) {
   const protocol::ConsumerProtocolAssignment assignment{{{"t", partitions}}, std::move(userData)};
   return std::string(protocol::encodeVersioned(assignment, 3)->text());
 }
@@ -20,15 +20,15 @@ std::string assignmentOf(const Numbers& partitions, std::optional<Buffer> userDa
 class Migration : public ConsumerFixture {
  protected:
   /// An eager classic consumer of topic "t".
-  struct Classic {
+  struct ClassicConsumer {
     std::optional<std::string> instance = {};
     std::string id = {};
     std::int32_t generation = -1;
-    Numbers owned = {};
-    Numbers claimed = {};  ///< by its next JoinGroup, as if it were cooperative
+    PartitionNumbers owned = {};
+    PartitionNumbers claimed = {};  ///< by its next JoinGroup, as if it were cooperative
   };
 
-  Call<JoinGroupResponse> startJoin(const Classic& member) {
+  Call<JoinGroupResponse> startJoin(const ClassicConsumer& member) {
     const std::string metadata(
         protocol::encodeVersioned(
             protocol::ConsumerProtocolSubscription{.topics = {"t"}, .ownedPartitions = {{"t", member.claimed}}}, 3)
@@ -36,7 +36,7 @@ class Migration : public ConsumerFixture {
     return joinTwice(
         {.memberId = member.id, .instance = member.instance, .protocols = {{"range", metadata}, {"sticky", metadata}}});
   }
-  ErrorCode finishJoin(Classic& member, const Call<JoinGroupResponse>& joined,
+  ErrorCode finishJoin(ClassicConsumer& member, const Call<JoinGroupResponse>& joined,
                        const std::vector<std::pair<std::string, std::string>>& assignments = {}) {
     if (joined->errorCode != ErrorCode::None) return joined->errorCode;
     member = {member.instance, joined->memberId, joined->generationId};
@@ -46,37 +46,39 @@ class Migration : public ConsumerFixture {
     for (const auto& topic : given->assignedPartitions) member.owned = topic.partitions;
     return ErrorCode::None;
   }
-  ErrorCode rejoin(Classic& member) { return finishJoin(member, startJoin(member)); }
-  /// Forms a classic group of x and the static member y, with two partitions each.
-  void startClassic(const std::string& forY = assignmentOf({2, 3})) {
-    x_.id = startJoin(x_)->memberId;
-    const auto second = startJoin(y_);
-    const auto first = startJoin(x_);
-    ASSERT_EQ(finishJoin(x_, first, {{x_.id, assignmentOf({0, 1})}, {second->memberId, forY}}), ErrorCode::None);
-    ASSERT_EQ(finishJoin(y_, second), ErrorCode::None);
+  ErrorCode rejoin(ClassicConsumer& member) { return finishJoin(member, startJoin(member)); }
+  /// Forms a classic group of a dynamic and a static member, with two partitions each.
+  void startClassic(const std::string& forStatic = assignmentOf({2, 3})) {
+    dynamicClassic_.id = startJoin(dynamicClassic_)->memberId;
+    const auto second = startJoin(staticClassic_);
+    const auto first = startJoin(dynamicClassic_);
+    ASSERT_EQ(
+        finishJoin(dynamicClassic_, first, {{dynamicClassic_.id, assignmentOf({0, 1})}, {second->memberId, forStatic}}),
+        ErrorCode::None);
+    ASSERT_EQ(finishJoin(staticClassic_, second), ErrorCode::None);
   }
   /// Runs the members of both protocols, and expects each partition to have at most one owner throughout.
-  void converge(std::initializer_list<Classic*> classics, std::initializer_list<Peer*> peers) {
-    Numbers all;
+  void converge(std::initializer_list<ClassicConsumer*> classics, std::initializer_list<TestConsumer*> newMembers) {
+    PartitionNumbers all;
     const auto check = [&] {
       all.clear();
-      for (const Classic* member : classics) all.insert(all.end(), member->owned.begin(), member->owned.end());
-      for (const Peer* peer : peers)
-        for (const PartitionId& partition : peer->owned) all.push_back(partition.index);
+      for (const ClassicConsumer* member : classics) all.insert(all.end(), member->owned.begin(), member->owned.end());
+      for (const TestConsumer* consumer : newMembers)
+        for (const PartitionId& partition : consumer->owned) all.push_back(partition.index);
       std::sort(all.begin(), all.end());
       EXPECT_EQ(std::adjacent_find(all.begin(), all.end()), all.end());
     };
     for (int round = 0; round < 4; ++round) {
-      for (Peer* peer : peers) EXPECT_EQ(beat(*peer), ErrorCode::None);
+      for (TestConsumer* consumer : newMembers) EXPECT_EQ(sendHeartbeat(*consumer), ErrorCode::None);
       check();
-      for (Classic* member : classics) {
+      for (ClassicConsumer* member : classics) {
         if (heartbeat(member->id, member->generation) == ErrorCode::None) continue;
         EXPECT_EQ(rejoin(*member), ErrorCode::None);
         check();
       }
     }
     EXPECT_THAT(all, ElementsAre(0, 1, 2, 3));
-    EXPECT_EQ(consumers().state(), ConsumerGroupState::Stable);
+    EXPECT_EQ(consumerGroup().state(), ConsumerGroupState::Stable);
   }
   std::string stateFrom(const std::vector<LogRecord>& records) {
     test::MemoryPartitionWriter writer = logWith(records, kPartition);
@@ -91,38 +93,39 @@ class Migration : public ConsumerFixture {
     const std::vector<LogRecord> records = recordsIn(writer_.batches(kPartition));
     const std::string live = durableState(runtime_->shard(), {"t"});
     for (std::size_t end = 0; end <= records.size(); ++end) {
-      ASSERT_EQ(stateFrom(compacted(records, end, end % 2 == 0)), live) << "up to " << end;
+      ASSERT_EQ(stateFrom(compacted(records, end, /*dropsDeletions=*/end % 2 == 0)), live) << "up to " << end;
       for (std::size_t first = end % stride; first < end; first += stride)
-        ASSERT_EQ(stateFrom(compacted(records, end, false, first)), live) << first << " to " << end;
+        ASSERT_EQ(stateFrom(compacted(records, end, /*dropsDeletions=*/false, first)), live) << first << " to " << end;
     }
   }
 
-  Classic x_;
-  Classic y_{.instance = "y"};
+  ClassicConsumer dynamicClassic_;
+  ClassicConsumer staticClassic_{.instance = "y"};
 };
 
 TEST_F(Migration, RollsUpAndDown) {
   startClassic();
-  converge({&x_, &y_}, {&a_});
-  leave(x_.id);
-  converge({&y_}, {&a_, &b_});
-  Peer upgraded{.id = "y2", .instance = "y"};
-  beat(upgraded);
-  EXPECT_EQ(numbersOf(upgraded.owned), y_.owned) << "a classic static member is replaced without leaving";
-  EXPECT_EQ(heartbeat(y_.id, y_.generation, "y"), ErrorCode::FencedInstanceId);
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
+  leave(dynamicClassic_.id);
+  converge({&staticClassic_}, {&memberA_, &memberB_});
+  TestConsumer upgraded{.id = "y2", .instance = "y"};
+  sendHeartbeat(upgraded);
+  EXPECT_EQ(partitionNumbers(upgraded.owned), staticClassic_.owned)
+      << "a classic static member is replaced without leaving";
+  EXPECT_EQ(heartbeat(staticClassic_.id, staticClassic_.generation, "y"), ErrorCode::FencedInstanceId);
 
-  quit(a_);
-  x_ = {};
-  converge({&x_}, {&b_, &upgraded});
-  quit(b_);
-  converge({&x_}, {&upgraded});
-  quit(upgraded, kStaticLeaveEpoch);
-  y_ = {.instance = "y"};
-  EXPECT_EQ(rejoin(y_), ErrorCode::None);
-  EXPECT_EQ(y_.owned, numbersOf(upgraded.owned));
+  sendLeave(memberA_);
+  dynamicClassic_ = {};
+  converge({&dynamicClassic_}, {&memberB_, &upgraded});
+  sendLeave(memberB_);
+  converge({&dynamicClassic_}, {&upgraded});
+  sendLeave(upgraded, kStaticLeaveEpoch);
+  staticClassic_ = {.instance = "y"};
+  EXPECT_EQ(rejoin(staticClassic_), ErrorCode::None);
+  EXPECT_EQ(staticClassic_.owned, partitionNumbers(upgraded.owned));
   EXPECT_EQ(state(), GroupState::Stable);
-  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::None);
-  EXPECT_EQ(group()->members().at(x_.id).settings().protocols.size(), 2U);
+  EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::None);
+  EXPECT_EQ(group()->members().at(dynamicClassic_.id).settings().protocols.size(), 2U);
   advance(Millis(10'000));
   EXPECT_EQ(state(), GroupState::Empty) << "the classic group watches the sessions";
 }
@@ -131,157 +134,159 @@ TEST_F(Migration, ParkedRequestsFailOnlyAfterTheConversionIsStored) {
   startClassic();
   const auto parked = startJoin({});
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  EXPECT_EQ(beat(a_), ErrorCode::CoordinatorNotAvailable);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::CoordinatorNotAvailable);
   EXPECT_FALSE(parked.hasResponse());
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
   writer_.refuseWith.reset();
   const std::size_t before = writer_.batches(kPartition).size();
-  EXPECT_EQ(beat(a_), ErrorCode::None);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
   EXPECT_EQ(parked->errorCode, ErrorCode::RebalanceInProgress);
   EXPECT_EQ(recordsIn({writer_.batches(kPartition).at(before)}).size(), 1U + 3 * 3 + 2)
       << "the conversion is one batch";
-  Classic z{.id = parked->memberId};
-  converge({&x_, &y_, &z}, {&a_});
+  ClassicConsumer z{.id = parked->memberId};
+  converge({&dynamicClassic_, &staticClassic_, &z}, {&memberA_});
 }
 
 TEST_F(Migration, ARejectedDowngradeChangesNothing) {
   startClassic();
-  converge({&x_, &y_}, {&a_});
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  EXPECT_EQ(quit(a_), ErrorCode::CoordinatorNotAvailable);
-  converge({&x_, &y_}, {&a_});
+  EXPECT_EQ(sendLeave(memberA_), ErrorCode::CoordinatorNotAvailable);
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
   writer_.refuseWith.reset();
-  EXPECT_EQ(quit(a_), ErrorCode::None);
+  EXPECT_EQ(sendLeave(memberA_), ErrorCode::None);
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
-  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress);
+  EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::RebalanceInProgress);
 }
 
 TEST_F(Migration, AnUpgradeAssignsPartitionsThatTheClassicLeaderHasNotSeen) {
   startClassic(assignmentOf({2}));
-  Peer upgraded{.id = "y2", .instance = "y"};
-  converge({&x_}, {&upgraded});
+  TestConsumer upgraded{.id = "y2", .instance = "y"};
+  converge({&dynamicClassic_}, {&upgraded});
 }
 
 TEST_F(Migration, AnUpgradeBetweenTwoCooperativeRoundsWaitsForTheWithheldPartitions) {
-  y_.claimed = {2, 3};
+  staticClassic_.claimed = {2, 3};
   startClassic(assignmentOf({}));
-  y_.owned = {2, 3};  // its listener is still running
-  converge({&x_, &y_}, {&a_, &b_});
+  staticClassic_.owned = {2, 3};  // its listener is still running
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_, &memberB_});
 }
 
 TEST_F(Migration, ADowngradeRemembersWhatAMemberHasNotGivenUp) {
   startClassic();
-  beat(a_);
-  quit(a_);
-  converge({&x_, &y_}, {&b_});
+  sendHeartbeat(memberA_);
+  sendLeave(memberA_);
+  converge({&dynamicClassic_, &staticClassic_}, {&memberB_});
 }
 
 TEST_F(Migration, ADowngradesRebalanceSurvivesAFailover) {
   startClassic();
-  converge({&x_, &y_}, {&a_});
-  quit(a_);
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
+  sendLeave(memberA_);
   restart();
-  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress);
-  const auto first = startJoin(x_);
-  startJoin(y_);
+  EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::RebalanceInProgress);
+  const auto first = startJoin(dynamicClassic_);
+  startJoin(staticClassic_);
   EXPECT_FALSE(first->leader.empty());
 }
 
 TEST_F(Migration, TheLastNewMemberLeavesEvenIfTheClassicGroupIsTooLarge) {
   startClassic();
-  converge({&x_, &y_}, {&a_});
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
   writer_.maxBytes = 400;
-  quit(a_);
-  converge({&x_, &y_}, {});
+  sendLeave(memberA_);
+  converge({&dynamicClassic_, &staticClassic_}, {});
 }
 
 TEST_F(Migration, ADowngradeWithAStaleAssignmentRebalances) {
-  a_.instance = "y";
-  beat(a_);
-  converge({&x_}, {&a_, &b_});
-  quit(b_);
-  EXPECT_EQ(rejoin(y_), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(y_.generation, 0) << "as in Kafka, the new member has no epoch yet";
+  memberA_.instance = "y";
+  sendHeartbeat(memberA_);
+  converge({&dynamicClassic_}, {&memberA_, &memberB_});
+  sendLeave(memberB_);
+  EXPECT_EQ(rejoin(staticClassic_), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(staticClassic_.generation, 0) << "as in Kafka, the new member has no epoch yet";
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
 }
 
 TEST_F(Migration, ADowngradeByAJoinWithOtherTopicsKeepsTheGeneration) {
-  a_.instance = "y";
-  beat(a_);
-  converge({&x_}, {&a_});
+  memberA_.instance = "y";
+  sendHeartbeat(memberA_);
+  converge({&dynamicClassic_}, {&memberA_});
   const std::string metadata(protocol::encodeVersioned(protocol::ConsumerProtocolSubscription{{"other"}}, 3)->text());
   joinTwice({.instance = "y", .protocols = {{"range", metadata}}});
-  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress) << "x must not lose its partitions";
+  EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::RebalanceInProgress)
+      << "the dynamic member must not lose its partitions";
 }
 
 TEST_F(Migration, AClassicMemberThatDoesNotRejoinIsRemoved) {
   config_.consumerSessionTimeout.value = Millis(100'000);
   startClassic();
-  beat(a_);
+  sendHeartbeat(memberA_);
   for (int i = 0; i < 12; ++i) {
-    EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::RebalanceInProgress);
+    EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::RebalanceInProgress);
     advance(Millis(5'000));
   }
-  EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::UnknownMemberId);
-  converge({}, {&a_});
+  EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::UnknownMemberId);
+  converge({}, {&memberA_});
 }
 
 TEST_F(Migration, FollowsThePolicy) {
   startClassic();
   config_.allowsUpgrade = false;
-  EXPECT_EQ(beat(a_), ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::GroupIdNotFound);
   config_.allowsUpgrade = true;
   config_.allowsDowngrade = false;
-  converge({&x_, &y_}, {&a_});
-  quit(a_);
-  converge({&x_, &y_}, {});
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
+  sendLeave(memberA_);
+  converge({&dynamicClassic_, &staticClassic_}, {});
   config_.allowsUpgrade = false;
-  EXPECT_EQ(rejoin(x_), ErrorCode::InconsistentGroupProtocol);
+  EXPECT_EQ(rejoin(dynamicClassic_), ErrorCode::InconsistentGroupProtocol);
 }
 
 TEST_F(Migration, AnAssignorsUserDataPreventsTheUpgrade) {
   startClassic(assignmentOf({2, 3}, Buffer::copyOf("state")));
-  EXPECT_EQ(beat(a_), ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::GroupIdNotFound);
   EXPECT_EQ(state(), GroupState::Stable);
 }
 
 TEST_F(Migration, APartitionWithTwoOwnersPreventsTheUpgrade) {
   startClassic(assignmentOf({1, 2}));
-  EXPECT_EQ(beat(a_), ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::GroupIdNotFound);
 }
 
 TEST_F(Migration, AnEmptyGroupChangesItsTypeAndKeepsItsOffsets) {
-  config_.allowsUpgrade = config_.allowsDowngrade = false;
-  commitAs("", -1, 0);
-  EXPECT_EQ(beat(a_), ErrorCode::None);
-  quit(a_);
+  config_.allowsUpgrade = false;
+  config_.allowsDowngrade = false;
+  commitAs("", /*epoch=*/-1, /*partition=*/0);
+  EXPECT_EQ(sendHeartbeat(memberA_), ErrorCode::None);
+  sendLeave(memberA_);
   EXPECT_EQ(startJoin({.id = "stranger"})->errorCode, ErrorCode::UnknownMemberId);
   EXPECT_TRUE(isConsumerGroup());
   stableMember();
   EXPECT_EQ(state(), GroupState::Stable);
-  EXPECT_EQ(fetch(), 0);
+  EXPECT_EQ(fetchOffset(), 0);
 }
 
 TEST_F(Migration, CompactedReplay) {
   startClassic();
-  commitAs(x_.id, x_.generation, 0);
-  a_.pattern = "t";
-  beat(a_);
+  commitAs(dynamicClassic_.id, dynamicClassic_.generation, 0);
+  memberA_.pattern = "t";
+  sendHeartbeat(memberA_);
   resolve({"t"});
-  converge({&x_, &y_}, {&a_});
+  converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
   expectSameAfterCompaction(7);
 
-  leave(x_.id);
-  quit(a_);
-  const auto joined = startJoin(y_);
-  finishJoin(y_, joined, {{y_.id, assignmentOf({0, 1, 2, 3})}});
+  leave(dynamicClassic_.id);
+  sendLeave(memberA_);
+  const auto joined = startJoin(staticClassic_);
+  finishJoin(staticClassic_, joined, {{staticClassic_.id, assignmentOf({0, 1, 2, 3})}});
   ASSERT_EQ(state(), GroupState::Stable);
   expectSameAfterCompaction(17);
 
-  a_ = {.id = "a"};
-  converge({&y_}, {&a_, &b_});
-  quit(b_);
-  beat(a_);
+  memberA_ = {.id = "a"};
+  converge({&staticClassic_}, {&memberA_, &memberB_});
+  sendLeave(memberB_);
+  sendHeartbeat(memberA_);
   expectSameAfterCompaction(29);
 }
 

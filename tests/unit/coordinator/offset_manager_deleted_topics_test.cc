@@ -15,10 +15,10 @@ class DeletedTopics : public GroupFixture {
  protected:
   DeletedTopics() {
     topics_.add("t", 1);
-    publish();
+    publishMetadata();
   }
   /// Passes the current metadata to the coordinator, with the deletions that it has seen.
-  void publish(const std::vector<std::string>& deleted = {}) {
+  void publishMetadata(const std::vector<std::string>& deleted = {}) {
     runtime_->shard().onTopics(topics_.image(),
                                deleted.empty() ? nullptr : std::make_shared<const std::vector<std::string>>(deleted),
                                runtime_->moment());
@@ -42,7 +42,7 @@ class DeletedTopics : public GroupFixture {
     if (topicId != 0) request.topics.back().topicId = TestTopics::idOf(topicId);
     request.topics.back().partitions.emplace_back();
     request.topics.back().partitions.back().committedOffset = offset;
-    EXPECT_EQ(outcome(commit(request, 9)), ErrorCode::None);
+    EXPECT_EQ(commitError(commit(request, 9)), ErrorCode::None);
   }
   [[nodiscard]] bool isStored() const { return runtime_->shard().offsets().find("g", "t", 0) != nullptr; }
 
@@ -50,42 +50,42 @@ class DeletedTopics : public GroupFixture {
 };
 
 TEST_F(DeletedTopics, DeletingATopicDeletesItsOffsets) {
-  commitFor(1, 5);
+  commitFor(/*topicId=*/1, /*offset=*/5);
   topics_.remove(1);
-  publish({"t"});
-  EXPECT_EQ(fetch(), -1);
+  publishMetadata({"t"});
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_FALSE(isStored());
   restartBroker();
   EXPECT_FALSE(isStored());
 }
 
 TEST_F(DeletedTopics, OffsetsAreDeletedEvenIfTheBrokerMissedTheDeletion) {
-  commitFor(1, 5);
+  commitFor(/*topicId=*/1, /*offset=*/5);
   topics_.remove(1);
   restartBroker();
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_FALSE(isStored()) << "the tombstone should be written after loading";
 }
 
 TEST_F(DeletedTopics, ARecreatedTopicInheritsNoOffsets) {
-  commitFor(1, 5);
+  commitFor(/*topicId=*/1, /*offset=*/5);
   topics_.remove(1);
   topics_.add("t", 2);
   restartBroker();
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_FALSE(isStored());
-  commitFor(2, 7);
+  commitFor(/*topicId=*/2, /*offset=*/7);
   restartBroker();
-  EXPECT_EQ(fetch(), 7);
+  EXPECT_EQ(fetchOffset(), 7);
 }
 
 TEST_F(DeletedTopics, ATopicRecreatedBetweenTwoImagesInheritsNoOffsets) {
-  commitFor(1, 5);
-  commitFor(0, 6);  // stored without a topic id, but the deletion must still remove it
+  commitFor(/*topicId=*/1, /*offset=*/5);
+  commitFor(/*topicId=*/0, /*offset=*/6);  // stored without a topic id, but the deletion must still remove it
   topics_.remove(1);
   topics_.add("t", 2);
-  publish({"t"});
-  EXPECT_EQ(fetch(), -1);
+  publishMetadata({"t"});
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_FALSE(isStored());
 }
 
@@ -96,28 +96,28 @@ TEST_F(DeletedTopics, DelayedTombstonesNeitherExposeOldOffsetsNorDeleteNewOnes) 
     writer_.refuseWith = ErrorCode::KafkaStorageError;
     topics_.remove(1);
     topics_.add("t", 2);
-    publish({"t"});
+    publishMetadata({"t"});
     EXPECT_TRUE(isStored());
-    EXPECT_EQ(fetch(), -1) << "the offset should be hidden although it is still stored";
+    EXPECT_EQ(fetchOffset(), -1) << "the offset should be hidden although it is still stored";
     advance(1min);
-    EXPECT_EQ(fetch(), -1);
+    EXPECT_EQ(fetchOffset(), -1);
     writer_.refuseWith.reset();
     advance(1ms);
-    commitFor(2, 7);  // replaces the old offset before its tombstone is written
+    commitFor(/*topicId=*/2, /*offset=*/7);  // replaces the old offset before its tombstone is written
     advance(1min);
-    EXPECT_EQ(fetch(), 7);
+    EXPECT_EQ(fetchOffset(), 7);
     topics_.remove(2);
     topics_.add("t", 1);
-    publish({"t"});
+    publishMetadata({"t"});
     advance(1ms);
   }
 }
 
 TEST_F(DeletedTopics, RejectedTombstonesAreRetried) {
-  commitFor(1, 5);
+  commitFor(/*topicId=*/1, /*offset=*/5);
   writer_.refuseWith = ErrorCode::KafkaStorageError;
   topics_.remove(1);
-  publish({"t"});
+  publishMetadata({"t"});
   EXPECT_TRUE(isStored());
   writer_.refuseWith.reset();
   advance(10s);
@@ -125,36 +125,36 @@ TEST_F(DeletedTopics, RejectedTombstonesAreRetried) {
 }
 
 TEST_F(DeletedTopics, ADeletionDuringLoadingIsApplied) {
-  commitFor(0, 5);
-  commitFor(1, 6, 1h);
+  commitFor(/*topicId=*/0, /*offset=*/5);
+  commitFor(/*topicId=*/1, /*offset=*/6, 1h);
   config_.loadChunkBytes = 1;
   runtime_->resign();
   runtime_->elect();
   ASSERT_TRUE(runtime_->load());
   topics_.remove(1);
   topics_.add("t", 2);
-  publish({"t"});
+  publishMetadata({"t"});
   while (runtime_->load()) {
   }
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_FALSE(isStored());
 }
 
 TEST_F(DeletedTopics, AnOffsetWithoutATopicIdIsMatchedByName) {
-  commitFor(0, 5);
+  commitFor(/*topicId=*/0, /*offset=*/5);
   restartBroker();
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
   topics_.remove(1);
   restartBroker();
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
 }
 
 TEST_F(DeletedTopics, ALateCommitForADeletedTopicIsIgnored) {
   topics_.remove(1);
   topics_.add("t", 2);
-  publish({"t"});
-  commitFor(1, 5);
-  EXPECT_EQ(fetch(), -1);
+  publishMetadata({"t"});
+  commitFor(/*topicId=*/1, /*offset=*/5);
+  EXPECT_EQ(fetchOffset(), -1);
   restartBroker();
   EXPECT_FALSE(isStored());
 }
@@ -168,12 +168,12 @@ TEST_F(DeletedTopics, OffsetsOfThousandsOfGroupsAreDeletedIncrementally) {
     request.topics.back().name = "t";
     request.topics.back().topicId = TestTopics::idOf(1);
     request.topics.back().partitions.emplace_back();
-    ASSERT_EQ(outcome(commit(request, 9)), ErrorCode::None);
+    ASSERT_EQ(commitError(commit(request, 9)), ErrorCode::None);
   }
   writer_.maxBytes = 10'000;
   const std::size_t before = writer_.appends;
   topics_.remove(1);
-  publish({"t"});
+  publishMetadata({"t"});
   const std::size_t left = runtime_->shard().offsets().groups().size();
   EXPECT_GT(left, 0U) << "should not process all groups at once";
   EXPECT_LT(left, static_cast<std::size_t>(kGroups));

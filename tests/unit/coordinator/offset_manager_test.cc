@@ -43,48 +43,48 @@ class Offsets : public GroupFixture {
 };
 
 TEST_F(Offsets, CommitRequiresAMemberOfTheCurrentGeneration) {
-  const Joined member = stableMember();
-  EXPECT_EQ(outcome(commit(member.id, member.generation, 42)), ErrorCode::None);
-  EXPECT_EQ(fetch(), 42);
-  EXPECT_EQ(outcome(commit(member.id, member.generation + 1)), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(outcome(commit("ghost", member.generation)), ErrorCode::UnknownMemberId);
-  EXPECT_EQ(outcome(commit("", -1)), ErrorCode::UnknownMemberId);
-  EXPECT_EQ(outcome(commit(member.id, -1)), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(fetch(), 42);
+  const JoinedMember member = stableMember();
+  EXPECT_EQ(commitError(commit(member.id, member.generation, 42)), ErrorCode::None);
+  EXPECT_EQ(fetchOffset(), 42);
+  EXPECT_EQ(commitError(commit(member.id, member.generation + 1)), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(commitError(commit("ghost", member.generation)), ErrorCode::UnknownMemberId);
+  EXPECT_EQ(commitError(commit("", -1)), ErrorCode::UnknownMemberId);
+  EXPECT_EQ(commitError(commit(member.id, -1)), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(fetchOffset(), 42);
 }
 
 TEST_F(Offsets, CommitIsRejectedInCompletingRebalanceButAcceptedInPreparingRebalance) {
   const auto joined = joinTwice({});
-  EXPECT_EQ(outcome(commit(joined->memberId, 1)), ErrorCode::RebalanceInProgress);
+  EXPECT_EQ(commitError(commit(joined->memberId, 1)), ErrorCode::RebalanceInProgress);
   EXPECT_EQ(sync(joined->memberId, 1)->errorCode, ErrorCode::None);
   const auto other = joinTwice({});
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
-  EXPECT_EQ(outcome(commit(joined->memberId, 1, 7)), ErrorCode::None);
-  EXPECT_EQ(fetch(), 7);
+  EXPECT_EQ(commitError(commit(joined->memberId, 1, 7)), ErrorCode::None);
+  EXPECT_EQ(fetchOffset(), 7);
 }
 
 TEST_F(Offsets, CommitFromAMemberThatLeftIsRejected) {
-  const Joined member = stableMember();
+  const JoinedMember member = stableMember();
   leave(member.id);
-  EXPECT_EQ(outcome(commit(member.id, member.generation)), ErrorCode::UnknownMemberId);
-  EXPECT_EQ(outcome(commit(member.id, -1)), ErrorCode::None);
-  EXPECT_EQ(outcome(commit("", -1)), ErrorCode::None);
+  EXPECT_EQ(commitError(commit(member.id, member.generation)), ErrorCode::UnknownMemberId);
+  EXPECT_EQ(commitError(commit(member.id, -1)), ErrorCode::None);
+  EXPECT_EQ(commitError(commit("", -1)), ErrorCode::None);
 }
 
 TEST_F(Offsets, AreKeptForAGroupWithoutMembers) {
-  EXPECT_EQ(outcome(commit("", -1, 9)), ErrorCode::None);
-  EXPECT_EQ(fetch(), 9);
+  EXPECT_EQ(commitError(commit("", -1, 9)), ErrorCode::None);
+  EXPECT_EQ(fetchOffset(), 9);
   EXPECT_EQ(describe().groupState, "Empty");
   EXPECT_EQ(describe().protocolType, "");
   EXPECT_EQ(list(), std::vector<std::string>{"g::Empty:classic"});
   restart();
-  EXPECT_EQ(fetch(), 9);
+  EXPECT_EQ(fetchOffset(), 9);
   EXPECT_EQ(list(), std::vector<std::string>{"g::Empty:classic"});
 }
 
 TEST_F(Offsets, CommitToAnUnknownGroupFailsWithAVersionSpecificError) {
-  EXPECT_EQ(outcome(commit("m", 1, 5, 8)), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(outcome(commit("m", 1, 5, 9)), ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(commitError(commit("m", /*generation=*/1, /*offset=*/5, /*version=*/8)), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(commitError(commit("m", /*generation=*/1, /*offset=*/5, /*version=*/9)), ErrorCode::GroupIdNotFound);
   EXPECT_EQ(group(), nullptr);
 }
 
@@ -110,8 +110,8 @@ TEST_F(Offsets, OversizedMetadataIsRejectedPerPartition) {
 
 TEST_F(Offsets, CommitTooLargeForABatchIsRejectedEntirely) {
   writer_.maxBytes = 200;
-  EXPECT_EQ(outcome(commit("", -1, 5, 9, std::string(300, 'x'))), ErrorCode::UnknownServerError);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(commitError(commit("", -1, 5, 9, std::string(300, 'x'))), ErrorCode::UnknownServerError);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(group(), nullptr);
 }
 
@@ -127,13 +127,13 @@ TEST_F(Offsets, OversizedCommitIsRejectedBeforeRecordsAreBuilt) {
     EXPECT_TRUE(result.records.empty());
     return result;
   });
-  EXPECT_EQ(outcome(call), ErrorCode::UnknownServerError);
+  EXPECT_EQ(commitError(call), ErrorCode::UnknownServerError);
   EXPECT_EQ(group(), nullptr);
 }
 
 TEST_F(Offsets, FetchReturnsMinusOneIfNothingWasCommitted) {
-  EXPECT_EQ(fetch(), -1);
-  EXPECT_EQ(fetch("other"), -1);
+  EXPECT_EQ(fetchOffset(), -1);
+  EXPECT_EQ(fetchOffset("other"), -1);
 }
 
 TEST_F(Offsets, FetchWithoutATopicListReturnsAllTopics) {
@@ -150,14 +150,14 @@ TEST_F(Offsets, FetchWithoutATopicListReturnsAllTopics) {
 }
 
 TEST_F(Offsets, DeleteSucceedsUnlessAMemberSubscribesToTheTopic) {
-  const Joined member = stableMember({.protocols = {{"range", subscriptionTo({"t"})}}});
+  const JoinedMember member = stableMember({.protocols = {{"range", subscriptionTo({"t"})}}});
   commit(member.id, member.generation, 5);
   EXPECT_EQ(deleteOffset("g").topics.front().partitions.front().errorCode, ErrorCode::GroupSubscribedToTopic);
   EXPECT_EQ(deleteOffset("g", "u").topics.front().partitions.front().errorCode, ErrorCode::None);
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
   leave(member.id);
   EXPECT_EQ(deleteOffset("g").topics.front().partitions.front().errorCode, ErrorCode::None);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(deleteOffset("none").errorCode, ErrorCode::GroupIdNotFound);
 }
 
@@ -178,7 +178,7 @@ TEST_F(Offsets, DeleteIsRejectedIfSubscriptionsAreTooLargeToCheck) {
   writer_.maxBytes = 64 * 1024 * 1024;
   const auto withTopics = [this](std::size_t count) {
     const std::string subscription = subscriptionTo(std::vector<std::string>(count, "x"));
-    const Joined member = stableMember({.protocols = {{"range", subscription}}});
+    const JoinedMember member = stableMember({.protocols = {{"range", subscription}}});
     const ErrorCode error = deleteOffset("g").topics.front().partitions.front().errorCode;
     leave(member.id);
     return error;
@@ -200,40 +200,40 @@ TEST_F(Offsets, ExpireWithTheirGroupAfterTheRetentionPeriod) {
   start();
   commit("", -1, 5);
   advance(59min);
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
   advance(10min);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(group(), nullptr);
 }
 
 TEST_F(Offsets, RetentionStartsWhenTheLastMemberLeaves) {
   config_.offsetsRetention = 1h;
   start();
-  const Joined member = stableMember({.session = 1'800'000});
+  const JoinedMember member = stableMember({.session = 1'800'000});
   commit(member.id, member.generation, 5);
   for (int i = 0; i < 6; ++i) {
     advance(29min);
     EXPECT_EQ(heartbeat(member.id, member.generation), ErrorCode::None);
   }
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
   leave(member.id);
   advance(50min);
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
   advance(20min);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(group(), nullptr);
 }
 
 TEST_F(Offsets, ExpireInAnActiveGroupIfNoMemberSubscribesToTheTopic) {
   config_.offsetsRetention = 1h;
   start();
-  const Joined member = stableMember({.session = 1'800'000, .protocols = {{"range", subscriptionTo({"u"})}}});
+  const JoinedMember member = stableMember({.session = 1'800'000, .protocols = {{"range", subscriptionTo({"u"})}}});
   commit(member.id, member.generation, 5);
   for (int i = 0; i < 3; ++i) {
     advance(29min);
     EXPECT_EQ(heartbeat(member.id, member.generation), ErrorCode::None);
   }
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(state(), GroupState::Stable);
 }
 
@@ -245,11 +245,11 @@ TEST_F(Offsets, PerCommitRetentionSurvivesARestart) {
   request.topics.back().name = "t";
   request.topics.back().partitions.emplace_back();
   request.topics.back().partitions.back().committedOffset = 5;
-  EXPECT_EQ(outcome(commit(request, 2)), ErrorCode::None);
+  EXPECT_EQ(commitError(commit(request, 2)), ErrorCode::None);
   restart();
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
   advance(10min);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
 }
 
 TEST_F(Offsets, NeverExpireWithUnlimitedRetention) {
@@ -260,9 +260,9 @@ TEST_F(Offsets, NeverExpireWithUnlimitedRetention) {
   request.topics.back().name = "t";
   request.topics.back().partitions.emplace_back();
   request.topics.back().partitions.back().committedOffset = 5;
-  EXPECT_EQ(outcome(commit(request, 2)), ErrorCode::None);
+  EXPECT_EQ(commitError(commit(request, 2)), ErrorCode::None);
   advance(10min);
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
 }
 
 // --- describe, list, delete ------------------------------------------------------------------------------------------
@@ -306,17 +306,17 @@ TEST_F(Offsets, ListFiltersByStateAndTypeIgnoringCase) {
 }
 
 TEST_F(Offsets, ADeletedGroupAndItsOffsetsStayDeletedAfterARestart) {
-  const Joined member = stableMember();
+  const JoinedMember member = stableMember();
   commit(member.id, member.generation, 5);
   EXPECT_EQ(deleteGroup(), ErrorCode::NonEmptyGroup);
   leave(member.id);
   EXPECT_EQ(deleteGroup(), ErrorCode::None);
   EXPECT_EQ(group(), nullptr);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(deleteGroup(), ErrorCode::GroupIdNotFound);
   restart();
   EXPECT_EQ(group(), nullptr);
-  EXPECT_EQ(fetch(), -1);
+  EXPECT_EQ(fetchOffset(), -1);
 }
 
 }  // namespace

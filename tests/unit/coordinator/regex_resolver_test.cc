@@ -10,7 +10,10 @@ namespace {
 TEST(RegexResolver, MatchesWholeNamesThatTheClientMayDescribe) {
   TestTopics topics;
   std::uint64_t id = 0;
-  for (const char* name : {"orders", "orders.eu", "orders.secret", "old.orders.eu"}) topics.add(name, ++id);
+  for (const char* name : {"orders", "orders.eu", "orders.secret", "old.orders.eu"}) {
+    ++id;
+    topics.add(name, id);
+  }
   test::VirtualLoop loop{test::VirtualLoop::Realistic};
   test::InlineExecutor compute;
   compute.hold = true;
@@ -46,7 +49,7 @@ TEST(RegexResolver, RefusesHugePatternsAndLetsOthersOvertakeASlowOne) {
       results.push_back(std::to_string(resolved.topics.list().size()));
     });
   }
-  for (int roundRobin = 0; roundRobin < 50; ++roundRobin) loop.runPosted();
+  for (int turn = 0; turn < 50; ++turn) loop.runPosted();
   EXPECT_EQ(results, (std::vector<std::string>{"invalid", "invalid", "11", "20"}));
 }
 

@@ -18,7 +18,7 @@ TEST_F(Runtime, ParksAResponseUntilItsRecordsAreCommitted) {
   EXPECT_EQ(runtime_->parkedCount(), 1U);
   writer_.commitAll();
   ASSERT_TRUE(call.hasResponse());
-  EXPECT_EQ(outcome(call), ErrorCode::None);
+  EXPECT_EQ(commitError(call), ErrorCode::None);
 }
 
 TEST_F(Runtime, AHugeRetentionCheckIntervalDoesNotOverflow) {
@@ -62,9 +62,9 @@ TEST_F(Runtime, ReturnsAnErrorAndChangesNothingWhenTheAppendFails) {
                                                     {ErrorCode::MessageTooLarge, ErrorCode::UnknownServerError},
                                                     {ErrorCode::IoFailed, ErrorCode::UnknownServerError}}) {
     writer_.refuseWith = refused;
-    EXPECT_EQ(outcome(commit("", -1, 5)), reported);
+    EXPECT_EQ(commitError(commit("", -1, 5)), reported);
     writer_.refuseWith.reset();
-    EXPECT_EQ(fetch(), -1);
+    EXPECT_EQ(fetchOffset(), -1);
     EXPECT_EQ(group(), nullptr);
   }
 }
@@ -89,20 +89,20 @@ TEST_F(Runtime, AWriteThatTimesOutReturnsAnErrorButIsNotRolledBack) {
   EXPECT_EQ(runtime_->nextDeadline(), clock_.now() + 1ms);
   advance(1ms);
   ASSERT_TRUE(call.hasResponse());
-  EXPECT_EQ(outcome(call), ErrorCode::CoordinatorNotAvailable);
+  EXPECT_EQ(commitError(call), ErrorCode::CoordinatorNotAvailable);
   EXPECT_EQ(runtime_->state(), ShardRuntime<GroupShard>::State::Active);
   writer_.commitAll();
-  EXPECT_EQ(fetch(), 5);
+  EXPECT_EQ(fetchOffset(), 5);
 }
 
 TEST_F(Runtime, FailsPendingRequestsAndUnloadsWhenTheLogIsLost) {
-  const Joined member = stableMember();
+  const JoinedMember member = stableMember();
   const auto waiting = joinTwice({});
   writer_.autoCommit = false;
   const auto parked = commit(member.id, member.generation, 5);
   writer_.lose(kPartition);
   ASSERT_TRUE(parked.hasResponse() && waiting.hasResponse());
-  EXPECT_EQ(outcome(parked), ErrorCode::NotCoordinator);
+  EXPECT_EQ(commitError(parked), ErrorCode::NotCoordinator);
   EXPECT_EQ(waiting->errorCode, ErrorCode::NotCoordinator);
   EXPECT_EQ(runtime_->availability(), ErrorCode::NotCoordinator);
   EXPECT_EQ(group(), nullptr);
@@ -113,7 +113,7 @@ TEST_F(Runtime, IgnoresCommitsAfterResignationOrDestruction) {
   const auto call = commit("", -1, 5);
   runtime_->resign();
   ASSERT_TRUE(call.hasResponse());
-  EXPECT_EQ(outcome(call), ErrorCode::NotCoordinator);
+  EXPECT_EQ(commitError(call), ErrorCode::NotCoordinator);
   writer_.commitAll();
   start();
   const auto next = commit("", -1, 6);
@@ -135,7 +135,7 @@ TEST_F(Runtime, IsNotAvailableWhileItLoads) {
   }
   EXPECT_EQ(chunks, 5);
   EXPECT_EQ(runtime_->availability(), ErrorCode::None);
-  EXPECT_EQ(fetch(), 4);
+  EXPECT_EQ(fetchOffset(), 4);
 }
 
 TEST_F(Runtime, ResponsesWaitUntilLoadedRecordsAreCommitted) {
@@ -160,8 +160,8 @@ TEST_F(Runtime, MembersContinueAfterARestart) {
   EXPECT_EQ(heartbeat(leader.id, leader.generation), ErrorCode::None);
   EXPECT_EQ(heartbeat(follower.id, follower.generation), ErrorCode::None);
   EXPECT_EQ(sync(follower.id, follower.generation)->assignment.text(), "B");
-  EXPECT_EQ(outcome(commit(follower.id, follower.generation, 12)), ErrorCode::None);
-  EXPECT_EQ(fetch(), 12);
+  EXPECT_EQ(commitError(commit(follower.id, follower.generation, 12)), ErrorCode::None);
+  EXPECT_EQ(fetchOffset(), 12);
   EXPECT_EQ(describe().members.size(), 2U);
   EXPECT_EQ(join({.memberId = follower.id})->generationId, follower.generation);
 }
@@ -177,7 +177,7 @@ TEST_F(Runtime, MembersThatStaySilentAfterARestartAreRemoved) {
 }
 
 TEST_F(Runtime, ARestartDuringARebalanceRestoresThePreviousGeneration) {
-  const Joined member = stableMember();
+  const JoinedMember member = stableMember();
   const auto other = joinTwice({});
   restart();
   ASSERT_TRUE(other.hasResponse());
@@ -210,7 +210,7 @@ TEST_F(Runtime, ADamagedRecordIsSkippedWhileLoading) {
   commit("", -1, 6);
   restart();
   EXPECT_EQ(runtime_->state(), ShardRuntime<GroupShard>::State::Active);
-  EXPECT_EQ(fetch(), 6);
+  EXPECT_EQ(fetchOffset(), 6);
 }
 
 TEST_F(Runtime, ACorruptBatchPreventsTheShardFromLoading) {
@@ -242,10 +242,10 @@ TEST_F(Runtime, AResponseCallbackMayReenterTheRuntime) {
   request.topics.back().partitions.emplace_back();
   runtime_->run([&](GroupShard& shard, Moment now) {
     return shard.offsetManager().commitOffsets(
-        {.version = 9}, request, [&](const OffsetCommitResponse&) { inner = outcome(commit("", -1, 77)); }, now);
+        {.version = 9}, request, [&](const OffsetCommitResponse&) { inner = commitError(commit("", -1, 77)); }, now);
   });
   EXPECT_EQ(inner, ErrorCode::None);
-  EXPECT_EQ(fetch(), 77);
+  EXPECT_EQ(fetchOffset(), 77);
 }
 
 TEST(ShardStates, MatchTheChart) {

@@ -7,7 +7,7 @@ namespace {
 class ShareGroups : public GroupFixture {
  protected:
   ShareGroups() {
-    topics.add("t", 1, 3);
+    topics.add("t", /*id=*/1, /*partitions=*/3);
     initialTopics_ = topics.image();
     config_.shareAssignmentInterval.value = Millis(0);
     restart();
@@ -19,20 +19,25 @@ class ShareGroups : public GroupFixture {
       return result;
     });
   }
-  Assignment beat(const std::string& member) {
+  Assignment joinAndGetAssignment(const std::string& member) {
     Call<protocol::ShareGroupHeartbeatResponse> response;
     const auto call = std::make_shared<ShareHeartbeat>();
-    *call = {{}, {"g", member, 0, {}, std::vector<std::string>{"t"}}, response.callback()};
+    call->request = {.groupId = "g",
+                     .memberId = member,
+                     .memberEpoch = 0,
+                     .rackId = std::nullopt,
+                     .subscribedTopicNames = std::vector<std::string>{"t"}};
+    call->respond = response.callback();
     run([&](ShareProtocol& shares, Moment now, GroupResult& result) { shares.heartbeat(call, now, result); });
     return flattened(response->assignment.value().topicPartitions);
   }
   const ShareGroup& group() { return *runtime_->shard().shares().find("g").value(); }
-  StateChange begin() {
+  StateChange beginInitialization() {
     StateChange change{StateChange::Kind::Initialize, "g", group().uninitialized(*topics.image())};
     run([&](ShareProtocol& shares, Moment, GroupResult& result) { EXPECT_TRUE(shares.begin(change, result)); });
     return change;
   }
-  void finish(const StateChange& change) {
+  void finishChange(const StateChange& change) {
     run([&](ShareProtocol& shares, Moment, GroupResult& result) { EXPECT_TRUE(shares.finish(change, result)); });
   }
 
@@ -40,37 +45,37 @@ class ShareGroups : public GroupFixture {
 };
 
 TEST_F(ShareGroups, ARepeatedInitializationFencesTheFirstAndAnAddedPartitionStartsAtZero) {
-  beat("a");
-  const StateChange lost = begin();
+  joinAndGetAssignment("a");
+  const StateChange lost = beginInitialization();
   restart();
-  EXPECT_TRUE(beat("a").empty());
-  const StateChange again = begin();
+  EXPECT_TRUE(joinAndGetAssignment("a").empty());
+  const StateChange again = beginInitialization();
   EXPECT_GT(again.stateEpoch, lost.stateEpoch);
   EXPECT_EQ(again.partitions, lost.partitions);
-  finish(again);
-  EXPECT_EQ(beat("a").size(), 3U);
+  finishChange(again);
+  EXPECT_EQ(joinAndGetAssignment("a").size(), 3U);
   topics.addPartition(1);
   EXPECT_EQ(group().uninitialized(*topics.image()), (StartOffsets{{{TestTopics::idOf(1), 3}, 0}}));
 }
 
 TEST_F(ShareGroups, AGroupThatIsCreatedAgainFencesTheStateOfItsPredecessor) {
-  beat("a");
-  const StateChange first = begin();
-  advance(Millis(45'000));
-  finish({StateChange::Kind::DeleteGroup, "g"});
+  joinAndGetAssignment("a");
+  const StateChange first = beginInitialization();
+  advance(config_.shareSessionTimeout.value);
+  finishChange({StateChange::Kind::DeleteGroup, "g"});
   restart();
-  beat("a");
-  EXPECT_GT(begin().stateEpoch, first.stateEpoch);
+  joinAndGetAssignment("a");
+  EXPECT_GT(beginInitialization().stateEpoch, first.stateEpoch);
 }
 
 TEST_F(ShareGroups, NoMemberIsIdleAndNoPartitionIsUnread) {
-  beat("1");
-  finish(begin());
+  joinAndGetAssignment("1");
+  finishChange(beginInitialization());
   for (std::size_t members = 2; members <= 10; ++members) {
     std::map<std::int32_t, std::size_t> sharers;
     std::set<std::size_t> loads;
     for (std::size_t member = members; member > 0; --member) {
-      const Assignment assigned = beat(std::to_string(member));
+      const Assignment assigned = joinAndGetAssignment(std::to_string(member));
       for (const PartitionId& partition : assigned) ++sharers[partition.index];
       loads.insert(assigned.size());
     }
@@ -80,10 +85,10 @@ TEST_F(ShareGroups, NoMemberIsIdleAndNoPartitionIsUnread) {
 }
 
 TEST_F(ShareGroups, ASessionEndsAfterARestartAndARejectedWrite) {
-  beat("a");
+  joinAndGetAssignment("a");
   restart();
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  advance(Millis(45'000));
+  advance(config_.shareSessionTimeout.value);
   EXPECT_EQ(group().members().size(), 1U);
   writer_.refuseWith.reset();
   advance(Millis(1'000));

@@ -52,15 +52,18 @@ class TestTopics {
     partition.partitionId = index;
     partition.topicId = idOf(id);
     partition.leader = leader;
-    partition.replicas = partition.isr = {leader};
-    partition.leaderEpoch = partition.partitionEpoch = 0;
+    partition.replicas = {leader};
+    partition.isr = {leader};
+    partition.leaderEpoch = 0;
+    partition.partitionEpoch = 0;
     return partition;
   }
   template <class Record>
   void replay(image::ImageBuilder& builder, const Record& record) {
     const auto bytes = protocol::encodeMetadata(record, 0);
     ASSERT_TRUE(bytes) << bytes.error().message();
-    const Status replayed = builder.replay(*bytes, ++offset_);
+    ++offset_;
+    const Status replayed = builder.replay(*bytes, offset_);
     ASSERT_TRUE(replayed) << replayed.error().message();
   }
   std::shared_ptr<const image::ClusterImage> image_ = std::make_shared<image::ClusterImage>();

@@ -9,12 +9,15 @@ namespace {
 class TransactionShardTest : public ::testing::Test {
  protected:
   TransactionShardTest() {
-    config_.newProducerId = [this] { return std::optional(nextId_++); };
-    runtime_.onEffect([this](PreparedTransaction order) { prepared_.push_back(std::move(order.transaction)); });
-    move();
+    config_.newProducerId = [this] {
+      const std::int64_t id = nextId_++;
+      return std::optional(id);
+    };
+    runtime_.onEffect([this](PreparedTransaction prepared) { prepared_.push_back(std::move(prepared.transaction)); });
+    moveCoordinator();
   }
   /// Moves the shard to another broker.
-  void move() {
+  void moveCoordinator() {
     runtime_.resign();
     runtime_.elect();
     while (runtime_.load()) {
@@ -33,28 +36,34 @@ class TransactionShardTest : public ::testing::Test {
     });
     return call;
   }
-  Call<TransactionResponse> init(ProducerIdentity producer = {}) {
+  Call<TransactionResponse> initProducer(ProducerIdentity producer = {}) {
     return send([&](auto& shard, Moment now, auto& result) {
       return shard.initProducer({"t", producer}, 60'000, now, result);
     });
   }
-  Call<TransactionResponse> add(ProducerIdentity producer, std::int32_t partition = 0) {
+  Call<TransactionResponse> addPartition(ProducerIdentity producer, std::int32_t partition = 0) {
     return send([&](auto& shard, Moment now, auto& result) {
       return shard.addPartitions({"t", producer, isV2_}, PartitionSet{TopicPartition{"orders", partition}}, now,
                                  result);
     });
   }
-  Call<TransactionResponse> end(ProducerIdentity producer, bool isCommit) {
+  Call<TransactionResponse> endTransaction(ProducerIdentity producer, bool isCommit) {
     return send([&](auto& shard, Moment now, auto& result) {
       return shard.endTransaction({"t", producer, isV2_}, isCommit, now, result);
     });
   }
-  ProducerIdentity begin() {
-    const ProducerIdentity producer = init()->producer;
-    EXPECT_EQ(add(producer)->error, ErrorCode::None);
+  Call<TransactionResponse> commitTransaction(ProducerIdentity producer) {
+    return endTransaction(producer, /*isCommit=*/true);
+  }
+  Call<TransactionResponse> abortTransaction(ProducerIdentity producer) {
+    return endTransaction(producer, /*isCommit=*/false);
+  }
+  ProducerIdentity beginTransaction() {
+    const ProducerIdentity producer = initProducer()->producer;
+    EXPECT_EQ(addPartition(producer)->error, ErrorCode::None);
     return producer;
   }
-  void markersWritten() {
+  void confirmMarkers() {
     runtime_.run([](TransactionShard& shard, Moment now) { return shard.onMarkersWritten("t", now); });
   }
   TransactionState state() { return runtime_.shard().find("t")->state; }
@@ -73,39 +82,39 @@ TEST_F(TransactionShardTest, TheChartMatchesTheTable) {
 }
 
 TEST_F(TransactionShardTest, TheNextTransactionWaitsForTheMarkers) {
-  const ProducerIdentity first = begin();
-  const ProducerIdentity next = end(first, true)->producer;
-  EXPECT_EQ(add(next)->error, ErrorCode::ConcurrentTransactions);
-  markersWritten();
-  EXPECT_EQ(add(next)->error, ErrorCode::None);
-  EXPECT_EQ(end(first, true)->error, ErrorCode::ProducerFenced);
+  const ProducerIdentity first = beginTransaction();
+  const ProducerIdentity next = commitTransaction(first)->producer;
+  EXPECT_EQ(addPartition(next)->error, ErrorCode::ConcurrentTransactions);
+  confirmMarkers();
+  EXPECT_EQ(addPartition(next)->error, ErrorCode::None);
+  EXPECT_EQ(commitTransaction(first)->error, ErrorCode::ProducerFenced);
 }
 
 TEST_F(TransactionShardTest, ARetriedEndTxnIsRecognizedAfterFailoverEvenAtTheMaximumEpoch) {
   for (const std::int16_t epoch : {std::int16_t{5}, kLastProducerEpoch}) {
     const ProducerIdentity sent{7, epoch};
     runtime_.shard().replay({"t", Transaction{.producer = sent, .timeoutMs = 60'000}});
-    add(sent);
-    const ProducerIdentity next = end(sent, true)->producer;
+    addPartition(sent);
+    const ProducerIdentity next = commitTransaction(sent)->producer;
     EXPECT_EQ(next, epoch == 5 ? (ProducerIdentity{7, 6}) : (ProducerIdentity{100, 0}));
     prepared_.clear();
-    move();
+    moveCoordinator();
     ASSERT_EQ(prepared_.size(), 1U);
     EXPECT_EQ(prepared_[0].producer, (ProducerIdentity{7, static_cast<std::int16_t>(epoch + 1)}));
-    EXPECT_EQ(end(sent, true)->error, ErrorCode::ConcurrentTransactions);
-    markersWritten();
-    move();
-    EXPECT_EQ(end(sent, true)->producer, next);
-    EXPECT_EQ(end(sent, false)->error, ErrorCode::InvalidTxnState);
-    EXPECT_EQ(end(next, false)->producer.epoch, next.epoch + 1);
+    EXPECT_EQ(commitTransaction(sent)->error, ErrorCode::ConcurrentTransactions);
+    confirmMarkers();
+    moveCoordinator();
+    EXPECT_EQ(commitTransaction(sent)->producer, next);
+    EXPECT_EQ(abortTransaction(sent)->error, ErrorCode::InvalidTxnState);
+    EXPECT_EQ(abortTransaction(next)->producer.epoch, next.epoch + 1);
   }
 }
 
 TEST_F(TransactionShardTest, ANegativeProducerIdCannotReviveAFencedProducer) {
-  const ProducerIdentity fenced = init()->producer;
-  init();
-  EXPECT_EQ(init({-5, fenced.epoch})->error, ErrorCode::ProducerFenced);
-  EXPECT_EQ(init(fenced)->error, ErrorCode::ProducerFenced);
+  const ProducerIdentity fenced = initProducer()->producer;
+  initProducer();
+  EXPECT_EQ(initProducer({-5, fenced.epoch})->error, ErrorCode::ProducerFenced);
+  EXPECT_EQ(initProducer(fenced)->error, ErrorCode::ProducerFenced);
 }
 
 TEST_F(TransactionShardTest, AbortingAtTheLargestStoredEpochDoesNotOverflow) {
@@ -113,20 +122,20 @@ TEST_F(TransactionShardTest, AbortingAtTheLargestStoredEpochDoesNotOverflow) {
     config_.featureLevel = level;
     runtime_.shard().replay(
         {"t", Transaction{.producer = {7, INT16_MAX}, .timeoutMs = 60'000, .state = TransactionState::Ongoing}});
-    EXPECT_EQ(init()->error, ErrorCode::ConcurrentTransactions);
+    EXPECT_EQ(initProducer()->error, ErrorCode::ConcurrentTransactions);
     EXPECT_EQ(prepared_.back().producer, (ProducerIdentity{7, INT16_MAX}));
-    markersWritten();
-    EXPECT_GE(init()->producer.id, 100);
+    confirmMarkers();
+    EXPECT_GE(initProducer()->producer.id, 100);
   }
 }
 
 TEST_F(TransactionShardTest, MarkersWaitForTheCommitEvenIfTheReplyDoesNot) {
-  const ProducerIdentity producer = begin();
+  const ProducerIdentity producer = beginTransaction();
   writer_.autoCommit = false;
-  const auto reply = end(producer, true);
+  const auto reply = commitTransaction(producer);
   advance(config_.commitTimeout);
   EXPECT_EQ(reply->error, ErrorCode::CoordinatorNotAvailable);
-  move();
+  moveCoordinator();
   advance(Millis(100'000));
   EXPECT_TRUE(prepared_.empty());
   writer_.commitAll();
@@ -137,78 +146,79 @@ TEST_F(TransactionShardTest, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
   for (const bool isV2 : {true, false}) {
     isV2_ = isV2;
     config_.featureLevel = isV2 ? 2 : 0;
-    const ProducerIdentity producer = begin();
+    const ProducerIdentity producer = beginTransaction();
     advance(Millis(59'999));
-    move();
+    moveCoordinator();
     EXPECT_EQ(state(), TransactionState::Ongoing);
     advance(Millis(10'001));
     EXPECT_EQ(state(), TransactionState::PrepareAbort);
-    markersWritten();
-    EXPECT_EQ(end(producer, false)->error, isV2 ? ErrorCode::None : ErrorCode::ProducerFenced);
+    confirmMarkers();
+    EXPECT_EQ(abortTransaction(producer)->error, isV2 ? ErrorCode::None : ErrorCode::ProducerFenced);
   }
 }
 
 TEST_F(TransactionShardTest, ANewProducerAbortsTheOpenTransactionAndFencesTheOldProducer) {
-  const ProducerIdentity old = begin();
-  EXPECT_EQ(init()->error, ErrorCode::ConcurrentTransactions);
-  markersWritten();
-  EXPECT_EQ(end(old, false)->error, ErrorCode::ProducerFenced);
-  EXPECT_EQ(init(old)->error, ErrorCode::ProducerFenced);
-  begin();
-  EXPECT_EQ(init(old)->error, ErrorCode::ProducerFenced);
+  const ProducerIdentity old = beginTransaction();
+  EXPECT_EQ(initProducer()->error, ErrorCode::ConcurrentTransactions);
+  confirmMarkers();
+  EXPECT_EQ(abortTransaction(old)->error, ErrorCode::ProducerFenced);
+  EXPECT_EQ(initProducer(old)->error, ErrorCode::ProducerFenced);
+  beginTransaction();
+  EXPECT_EQ(initProducer(old)->error, ErrorCode::ProducerFenced);
   EXPECT_EQ(state(), TransactionState::Ongoing);
 }
 
 TEST_F(TransactionShardTest, AFencedV2ProducerCannotTakeTheEpochOfItsV1Successor) {
-  const ProducerIdentity old = init()->producer;
+  const ProducerIdentity old = initProducer()->producer;
   isV2_ = false;
-  EXPECT_EQ(end(begin(), false)->error, ErrorCode::None);
-  markersWritten();
+  EXPECT_EQ(abortTransaction(beginTransaction())->error, ErrorCode::None);
+  confirmMarkers();
   isV2_ = true;
-  EXPECT_EQ(end(old, false)->error, ErrorCode::ProducerFenced);
+  EXPECT_EQ(abortTransaction(old)->error, ErrorCode::ProducerFenced);
 }
 
 TEST_F(TransactionShardTest, ATransactionAtTheSizeLimitCanStillTimeOut) {
   isV2_ = false;
   config_.featureLevel = 2;
   writer_.maxBytes = 300;
-  const ProducerIdentity producer = begin();
-  for (std::int32_t number = 1; add(producer, number)->error == ErrorCode::None; ++number) ASSERT_LT(number, 100);
+  const ProducerIdentity producer = beginTransaction();
+  for (std::int32_t number = 1; addPartition(producer, number)->error == ErrorCode::None; ++number)
+    ASSERT_LT(number, 100);
   advance(Millis(70'000));
   EXPECT_EQ(state(), TransactionState::PrepareAbort);
 }
 
 TEST_F(TransactionShardTest, AddingAPartitionDoesNotRestartTheTimeout) {
-  const ProducerIdentity producer = begin();
+  const ProducerIdentity producer = beginTransaction();
   advance(Millis(50'000));
-  EXPECT_EQ(add(producer, 1)->error, ErrorCode::None);
+  EXPECT_EQ(addPartition(producer, 1)->error, ErrorCode::None);
   advance(Millis(20'000));
   EXPECT_EQ(state(), TransactionState::PrepareAbort);
 }
 
 TEST_F(TransactionShardTest, ARetriedInitBumpsTheEpochOnlyOnce) {
-  const ProducerIdentity first = init()->producer;
-  EXPECT_EQ(init(first)->producer.epoch, 1);
-  EXPECT_EQ(init(first)->producer.epoch, 1);
+  const ProducerIdentity first = initProducer()->producer;
+  EXPECT_EQ(initProducer(first)->producer.epoch, 1);
+  EXPECT_EQ(initProducer(first)->producer.epoch, 1);
 }
 
 TEST_F(TransactionShardTest, RejectedWritesAreRetriedAndAnIdleIdExpires) {
-  const ProducerIdentity producer = begin();
+  const ProducerIdentity producer = beginTransaction();
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  EXPECT_EQ(end(producer, true)->error, ErrorCode::CoordinatorNotAvailable);
+  EXPECT_EQ(commitTransaction(producer)->error, ErrorCode::CoordinatorNotAvailable);
   advance(Millis(70'000));
   EXPECT_TRUE(prepared_.empty());
   writer_.refuseWith.reset();
   advance(Millis(10'000));
   EXPECT_EQ(state(), TransactionState::PrepareAbort);
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
-  markersWritten();
+  confirmMarkers();
   writer_.refuseWith.reset();
   advance(Millis(1'000));
   EXPECT_EQ(state(), TransactionState::CompleteAbort);
   advance(config_.idExpiration + config_.expirationCheckInterval);
-  move();
-  EXPECT_EQ(add(producer)->error, ErrorCode::InvalidProducerIdMapping);
+  moveCoordinator();
+  EXPECT_EQ(addPartition(producer)->error, ErrorCode::InvalidProducerIdMapping);
 }
 
 TEST(PendingOffsets, TheLaterRecordWins) {
@@ -217,11 +227,11 @@ TEST(PendingOffsets, TheLaterRecordWins) {
   pending.add(offset(10), 1);
   pending.supersede(offset(20));
   EXPECT_TRUE(pending.has("g", "t", 0));
-  EXPECT_TRUE(pending.end(1, true).empty());
+  EXPECT_TRUE(pending.end(1, /*isCommit=*/true).empty());
   for (const std::int64_t producer : {2, 3, 4}) pending.add(offset(producer * 100), producer);
-  EXPECT_TRUE(pending.end(4, false).empty());
-  EXPECT_EQ(pending.end(3, true), std::vector{offset(300)});
-  EXPECT_TRUE(pending.end(2, true).empty());
+  EXPECT_TRUE(pending.end(4, /*isCommit=*/false).empty());
+  EXPECT_EQ(pending.end(3, /*isCommit=*/true), std::vector{offset(300)});
+  EXPECT_TRUE(pending.end(2, /*isCommit=*/true).empty());
   EXPECT_FALSE(pending.has("g"));
 }
 
