@@ -35,7 +35,15 @@ TEST_F(NetworkAdminTest, DeleteAclsFailsAFilterIfOneOfItsAclsRemains) {
   run();
   protocol::DeleteAclsResponse response;
   response.filterResults.resize(2);
-  response.filterResults[0].matchingAcls.push_back({ErrorCode::None, {}, 2, "t", 3, "User:ann", "*", 99, 3});
+  response.filterResults[0].matchingAcls.push_back({.errorCode = ErrorCode::None,
+                                                    .errorMessage = {},
+                                                    .resourceType = 2,
+                                                    .resourceName = "t",
+                                                    .patternType = 3,
+                                                    .principal = "User:ann",
+                                                    .host = "*",
+                                                    .operation = 99,
+                                                    .permissionType = 3});
   response.filterResults[1].matchingAcls.push_back({ErrorCode::KafkaStorageError});
   network().take<protocol::DeleteAclsRequest>().respond(response);
   EXPECT_EQ(shown(result.at(aclFor(Unknown).toFilter())), "INVALID_REQUEST");

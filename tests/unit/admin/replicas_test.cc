@@ -81,8 +81,10 @@ TEST_F(AdminReplicasTest, ReportsCurrentAndFutureLogDirOfMovingReplica) {
   giveMetadata();
   protocol::DescribeLogDirsResponse response;
   response.results = {{ErrorCode::None, "/new"}, {ErrorCode::None, "/old"}, {ErrorCode::KafkaStorageError, "/offline"}};
-  response.results[0].topics.push_back({"t", {{0, 10, 7, true}}});
-  response.results[1].topics.push_back({"t", {{0, 90, 0, false}}});
+  response.results[0].topics.push_back(
+      {"t", {{.partitionIndex = 0, .partitionSize = 10, .offsetLag = 7, .isFutureKey = true}}});
+  response.results[1].topics.push_back(
+      {"t", {{.partitionIndex = 0, .partitionSize = 90, .offsetLag = 0, .isFutureKey = false}}});
   network().take<protocol::DescribeLogDirsRequest>().respond(response);
   EXPECT_EQ(info.currentLogDir, "/old");
   EXPECT_EQ(info.futureLogDir, "/new");
@@ -111,8 +113,10 @@ TEST_F(AdminReplicasTest, SendsBrokerConfigChangeToThatBroker) {
     EXPECT_EQ(call.node, node);
     const auto& resource = call.request.resources.at(0);
     protocol::IncrementalAlterConfigsResponse response;
-    response.responses.push_back(
-        {node == 2 ? ErrorCode::InvalidConfig : ErrorCode::None, {}, resource.resourceType, resource.resourceName});
+    response.responses.push_back({.errorCode = node == 2 ? ErrorCode::InvalidConfig : ErrorCode::None,
+                                  .errorMessage = {},
+                                  .resourceType = resource.resourceType,
+                                  .resourceName = resource.resourceName});
     call.respond(response);
   }
   EXPECT_EQ(summary_, "ok INVALID_CONFIG INVALID_REQUEST ");

@@ -13,7 +13,7 @@ constexpr ScramMechanism kSha256 = ScramMechanism::ScramSha256;
 TEST_F(NetworkAdminTest, AlterUsersSendsOnlyTheHashesOfValidUsers) {
   Outcomes<std::string, Nothing> result;
   admin_->alterUserScramCredentials(
-      {UserScramCredentialUpsertion{"ann", {kSha256}, "password", "salt"},
+      {UserScramCredentialUpsertion{.user = "ann", .credentialInfo = {kSha256}, .password = "password", .salt = "salt"},
        UserScramCredentialUpsertion{"bob", {kSha256}, "password"},
        UserScramCredentialUpsertion{"cy", {kSha256}, "password"}, UserScramCredentialDeletion{"empty", kSha256},
        UserScramCredentialUpsertion{"empty", {kSha256}, ""},

@@ -16,7 +16,15 @@ TEST_F(NetworkAdminTest, ShareOffsetsFollowTheCoordinatorAndKeepEachPartitionsEr
   client_->loop().advance(Millis(130));
   giveCoordinator(2);
   group.errorCode = ErrorCode::None;
-  group.topics.push_back({"t", {}, {{0, 5, 3, 2}, {1, -1, 0, -1}, {2, 0, 0, 0, ErrorCode::NotLeaderOrFollower}}});
+  group.topics.push_back({"t",
+                          {},
+                          {{.partitionIndex = 0, .startOffset = 5, .leaderEpoch = 3, .lag = 2},
+                           {.partitionIndex = 1, .startOffset = -1, .leaderEpoch = 0, .lag = -1},
+                           {.partitionIndex = 2,
+                            .startOffset = 0,
+                            .leaderEpoch = 0,
+                            .lag = 0,
+                            .errorCode = ErrorCode::NotLeaderOrFollower}}});
   network().take<Request>().respond(response);
   run();
   ASSERT_EQ(offsets.size(), 3U);

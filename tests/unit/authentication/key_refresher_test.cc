@@ -42,7 +42,7 @@ TEST(KeyRefresher, KeepsTheKeysWhileFetchesFailAndCancelsOneThatHangs) {
     while (!cancelled) std::this_thread::sleep_for(1ms);
     return fail(ErrorCode::NetworkException);
   };
-  const auto refresher = KeyRefresher::start({"idp", fetch, 1h, {1ms, 1ms}}, {});
+  const auto refresher = KeyRefresher::start({.name = "idp", .fetch = fetch, .period = 1h, .retry = {1ms, 1ms}}, {});
   ASSERT_TRUE(refresher) << refresher.error().context();
   const auto keys = (*refresher)->keys();
   (*refresher)->onUnknownKey();

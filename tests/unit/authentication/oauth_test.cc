@@ -86,7 +86,8 @@ class OAuthBroker : public testing::Test {
       return settings.contains(key) ? std::optional(settings.at(key)) : std::nullopt;
     };
     const Log log([this](LogLevel, std::string_view line) { logged = line; });
-    auto made = makeMechanism({"OAUTHBEARER", lookUp, {}, &clock, log});
+    auto made =
+        makeMechanism({.mechanism = "OAUTHBEARER", .lookUp = lookUp, .scramUsers = {}, .clock = &clock, .log = log});
     if (!made) return made.error().context();
     mechanism = *std::move(made);
     return "";

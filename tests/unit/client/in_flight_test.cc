@@ -15,8 +15,8 @@ TEST(InFlightRequests, RejectOutOfOrderResponses) {
   InFlightRequests requests;
   EXPECT_EQ(requests.takeMatching(0).error().code(), ErrorCode::MalformedResponse);
   const TimePoint now = TimePoint(std::chrono::hours(1));
-  requests.push({1, 13, now + Millis(10), someCall()});
-  requests.push({2, 13, now + Millis(5), someCall()});
+  requests.push({.correlationId = 1, .version = 13, .stalledAt = now + Millis(10), .call = someCall()});
+  requests.push({.correlationId = 2, .version = 13, .stalledAt = now + Millis(5), .call = someCall()});
   EXPECT_EQ(requests.takeMatching(2).error().context(), "a response has correlation id 2, expected 1");
   EXPECT_EQ(requests.size(), 2U);
   EXPECT_FALSE(requests.isStalled(now));

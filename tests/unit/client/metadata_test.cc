@@ -246,7 +246,8 @@ TEST_F(MetadataCoreTest, AppliesNewerLeaderHintsImmediately) {
   know(response);
   const auto version = core_.snapshot()->version;
   EXPECT_FALSE(core_.applyHints({{"t", 0, 2, 3}, {"t", 1, 2, 9}, {"other", 0, 2, 9}, {"t", 0, 9, 9}}, {}));
-  EXPECT_TRUE(core_.applyHints({{"t", 0, 3, 4}}, {{.id = 3, .host = "host3", .port = 9003}}));
+  EXPECT_TRUE(core_.applyHints({{.topic = "t", .partition = 0, .leader = 3, .leaderEpoch = 4}},
+                               {{.id = 3, .host = "host3", .port = 9003}}));
   EXPECT_EQ(core_.snapshot()->version, version + 1);
   EXPECT_EQ(core_.snapshot()->partition("t", 0)->leader, 3);
   EXPECT_EQ(core_.snapshot()->partitionInfos("t").front().leader->host, "host3");
@@ -499,7 +500,7 @@ TEST_F(MetadataCoreTest, TheRebootstrapTriggerCountsFromTheRequest) {
 }
 
 TEST_F(MetadataDriverTest, AHintThatIsIgnoredChangesNoAddress) {
-  metadata_.applyHints({{"unknown", 0, 1, 1}}, {{1, "old", 1}});
+  metadata_.applyHints({{.topic = "unknown", .partition = 0, .leader = 1, .leaderEpoch = 1}}, {{1, "old", 1}});
   EXPECT_FALSE(network_.node(1));
 }
 

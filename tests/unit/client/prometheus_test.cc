@@ -8,8 +8,11 @@ namespace {
 
 TEST(ToPrometheus, MergesClientsAndKeepsTheirSeriesApart) {
   const auto client = [](double sent, double average) {
-    return Metrics{{"producer-metrics", "record-send-total", {{"client-id", "a\"\\\n\xff"}}, sent},
-                   {"producer-metrics", "batch-size-avg", {}, average}};
+    return Metrics{{.group = "producer-metrics",
+                    .name = "record-send-total",
+                    .tags = {{"client-id", "a\"\\\n\xff"}},
+                    .value = sent},
+                   {.group = "producer-metrics", .name = "batch-size-avg", .tags = {}, .value = average}};
   };
   EXPECT_EQ(toPrometheus({client(0, std::nan("")), client(123456789012, 1.5)}),
             R"(# HELP kafka_producer_batch_size_avg A metric of a Kafka client.
@@ -23,7 +26,7 @@ kafka_producer_record_send_total{client_id="a\"\\\n�",duplicate="1"} 123456789
 }
 
 TEST(ToPrometheus, ConvertsNanosecondsToSeconds) {
-  EXPECT_TRUE(toPrometheus(Metrics{{"producer-metrics", "wait-ns-total", {}, 1.5e9}})
+  EXPECT_TRUE(toPrometheus(Metrics{{.group = "producer-metrics", .name = "wait-ns-total", .tags = {}, .value = 1.5e9}})
                   .ends_with(" counter\nkafka_producer_wait_seconds_total{} 1.5\n"));
 }
 

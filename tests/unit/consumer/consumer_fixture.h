@@ -33,7 +33,7 @@ class FakeMetadata final : public client::Metadata {
     ++next->version;
     next->hasAllTopics = hasAllTopics_;
     next->clusterId = clusterId_;
-    next->nodes[1] = {1, "one", 9092, {}};
+    next->nodes[1] = {.id = 1, .host = "one", .port = 9092, .rack = {}};
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = name;
     topic->id = topicId_;

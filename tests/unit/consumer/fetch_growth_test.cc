@@ -11,24 +11,32 @@ using namespace std::chrono_literals;
 TEST(FetchGrowth, FollowsWhatHoldsTheConsumerBack) {
   const FetchGrowth growth(1000, 8000);
   const auto behind = [](Duration wait, Duration transfer, bool keepsUp = true) {
-    return FetchGrowth::Sample{2000, true, keepsUp, {wait, transfer, wait}};
+    return FetchGrowth::Sample{
+        .bytes = 2000, .isBehind = true, .applicationKeepsUp = keepsUp, .timing = {wait, transfer, wait}};
   };
   EXPECT_EQ(growth.next(2000, behind(2ms, 1ms), 1), 4000) << "the round trip";
   EXPECT_EQ(growth.next(2000, behind(2ms, 1ms, false), 1), 2000) << "the application";
   EXPECT_EQ(growth.next(2000, behind(2ms, 5ms), 1), 2000) << "both round trip and bandwidth";
   EXPECT_EQ(growth.next(4000, behind(20ms, 1s), 1), 2000) << "the bandwidth";
   EXPECT_EQ(growth.next(4000, behind(100us, 100us), 1), 2000) << "nothing, on loopback";
-  EXPECT_EQ(growth.next(8000, {1500, false, true, {2ms, 1ms, 2ms}}, 0), 3000) << "the producer";
-  EXPECT_EQ(growth.next(2000, {1500, false, true, {2ms, 1ms, 2ms}}, 0), 2000) << "a long poll is no reason to grow";
+  EXPECT_EQ(
+      growth.next(8000, {.bytes = 1500, .isBehind = false, .applicationKeepsUp = true, .timing = {2ms, 1ms, 2ms}}, 0),
+      3000)
+      << "the producer";
+  EXPECT_EQ(
+      growth.next(2000, {.bytes = 1500, .isBehind = false, .applicationKeepsUp = true, .timing = {2ms, 1ms, 2ms}}, 0),
+      2000)
+      << "a long poll is no reason to grow";
 }
 
 TEST(FetchGrowth, StaysBetweenTheInitialLimitAndAnEqualShare) {
   const FetchGrowth growth(1000, 8000);
-  const FetchGrowth::Sample distant{1000, true, true, {20ms, 1ms, 20ms}};
+  const FetchGrowth::Sample distant{
+      .bytes = 1000, .isBehind = true, .applicationKeepsUp = true, .timing = {20ms, 1ms, 20ms}};
   EXPECT_EQ(growth.next(8000, distant, 1), 8000);
   EXPECT_EQ(growth.next(8000, distant, 4), 2000);
   EXPECT_EQ(growth.next(1000, distant, 1000), 1000);
-  EXPECT_EQ(growth.next(8000, {10, false, true, {}}, 0), 1000);
+  EXPECT_EQ(growth.next(8000, {.bytes = 10, .isBehind = false, .applicationKeepsUp = true, .timing = {}}, 0), 1000);
 }
 
 /// A consumer of partitions 0 and 1, which is idle unless the test says otherwise. Threading: the test's thread.

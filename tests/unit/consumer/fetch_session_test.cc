@@ -14,7 +14,8 @@ const Uuid kB{2, 2};
 using FetchTargets = std::map<TopicPartition, FetchTarget>;
 
 FetchTargets targets(std::int64_t offsetA, std::int64_t offsetB) {
-  return {{{"a", 0}, {kA, offsetA, 100, 1}}, {{"b", 0}, {kB, offsetB, 100, 1}}};
+  return {{{"a", 0}, {.topicId = kA, .offset = offsetA, .maxBytes = 100, .leaderEpoch = 1}},
+          {{"b", 0}, {.topicId = kB, .offset = offsetB, .maxBytes = 100, .leaderEpoch = 1}}};
 }
 
 protocol::FetchRequest next(FetchSession& session, const FetchTargets& wanted) {
@@ -66,7 +67,7 @@ TEST(FetchSession, ResendsPartitionWhenAnyFieldChanges) {
     wanted[{"a", 0}] = target;
     return wanted;
   };
-  const FetchTarget before{kA, 5, 100, 1};
+  const FetchTarget before{.topicId = kA, .offset = 5, .maxBytes = 100, .leaderEpoch = 1};
   const FetchTarget changes[] = {{kB, 5, 100, 1}, {kA, 6, 100, 1}, {kA, 5, 200, 1}, {kA, 5, 100, 2}};
   for (const FetchTarget& change : changes) {
     FetchSession session;
@@ -82,7 +83,7 @@ TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
   FetchSession session;
   (void)next(session, targets(0, 0));
   ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
-  const auto request = next(session, {{{"a", 0}, {kA, 0, 100, 1}}});
+  const auto request = next(session, {{{"a", 0}, {.topicId = kA, .offset = 0, .maxBytes = 100, .leaderEpoch = 1}}});
   EXPECT_TRUE(request.topics.empty());
   ASSERT_EQ(request.forgottenTopicsData.size(), 1U);
   EXPECT_EQ(request.forgottenTopicsData[0].topicId, kB);
@@ -93,7 +94,8 @@ TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
 TEST(FetchSession, ChangesDoNotAffectTheRequestInFlight) {
   FetchSession session;
   (void)next(session, targets(3, 0));
-  session.want({std::make_shared<const TopicPartition>(TopicPartition{"a", 0}), {kA, 9, 100, 1}});
+  session.want({std::make_shared<const TopicPartition>(TopicPartition{"a", 0}),
+                {.topicId = kA, .offset = 9, .maxBytes = 100, .leaderEpoch = 1}});
   session.drop({"b", 0});
   EXPECT_EQ(session.find("", kA, 0)->target.offset, 3);
   ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
@@ -190,7 +192,8 @@ TEST(FetchSession, RefersToTopicsByNameWhenOneHasNoId) {
 TEST(FetchSession, FullFetchListsStarvedPartitionsFirst) {
   FetchSession session;
   FetchTargets wanted;
-  for (std::int32_t i = 0; i < 5; ++i) wanted[{"a", i}] = {kA, 0, 100, 1};
+  for (std::int32_t i = 0; i < 5; ++i)
+    wanted[{"a", i}] = {.topicId = kA, .offset = 0, .maxBytes = 100, .leaderEpoch = 1};
   std::vector<int> read(5);
   for (int n = 0; n < 5; ++n) {
     const auto request = next(session, wanted);

@@ -25,7 +25,9 @@ class FetcherTest : public ::testing::Test {
     for (int i = 0; i < 4; ++i)
       topic->partitions.push_back({.partition = i, .leader = i % 2 + 1, .leaderEpoch = 3, .replicas = {1, 2, 3}});
     cluster_.topics["t"] = topic;
-    cluster_.nodes = {{1, {1, "one", 1, {}}}, {2, {2, "two", 2, {}}}, {3, {3, "three", 3, {}}}};
+    cluster_.nodes = {{1, {.id = 1, .host = "one", .port = 1, .rack = {}}},
+                      {2, {.id = 2, .host = "two", .port = 2, .rack = {}}},
+                      {3, {.id = 3, .host = "three", .port = 3, .rack = {}}}};
     settings_.partitionMaxBytes = 1000;
     settings_.maxBytes = 10000;
   }

@@ -32,7 +32,7 @@ class ShareConsumerTest : public ShareFixture {
   /// Starts a consumer of five partitions, each on its own broker. Returns the limit in each broker's first fetch.
   Lines limitsAtFiveBrokers(const Config& config) {
     start(config);
-    for (const int node : {3, 4, 5}) network.learn({{node, "more", 9092, {}}});
+    for (const int node : {3, 4, 5}) network.learn({{.id = node, .host = "more", .port = 9092, .rack = {}}});
     metadata.setTopic("t", {1, 2, 3, 4, 5}, 0, kId);
     assign({0, 1, 2, 3, 4});
     Lines limits;

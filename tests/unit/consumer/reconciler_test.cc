@@ -290,7 +290,7 @@ TEST(AssignmentMetadata, ChangesWithTheRacksOfAPartitionButNotWhenABrokerIsDown)
   const auto clusterWith = [](std::vector<client::NodeId> replicas, client::NodeId down = -1) {
     client::ClusterSnapshot cluster;
     for (const auto& [id, rack] : {std::pair(1, "a"), std::pair(2, "b"), std::pair(3, "b")})
-      if (id != down) cluster.nodes[id] = {id, "host", 1, rack};
+      if (id != down) cluster.nodes[id] = {.id = id, .host = "host", .port = 1, .rack = rack};
     cluster.topics["t"] = std::make_shared<client::TopicMetadata>(
         client::TopicMetadata{.name = "t", .partitions = {{.replicas = std::move(replicas)}}});
     return cluster;

@@ -47,7 +47,8 @@ class ShareFixture : public ::testing::Test {
 
   /// Subscribes and polls, which sends the first heartbeat.
   void start(Config config = {}, ShareConsumerOptions<std::string_view, std::string_view> options = {}) {
-    network.learn({{1, "one", 9092, {}}, {2, "two", 9092, {}}});
+    network.learn(
+        {{.id = 1, .host = "one", .port = 9092, .rack = {}}, {.id = 2, .host = "two", .port = 9092, .rack = {}}});
     metadata.setTopic("t", {1, 2}, 0, kId);
     const auto settings = ShareSettings::from(config.set("bootstrap.servers", "one").set("group.id", "g"));
     consumer.emplace(std::unique_ptr<detail::ShareConsumerBackend>(

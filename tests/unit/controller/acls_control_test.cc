@@ -13,7 +13,13 @@ class AclsControl : public ClusterTest {
   ErrorCode create(std::size_t first, std::size_t count, const std::string& host = "*") {
     protocol::CreateAclsRequest request;
     for (std::size_t i = first; i < first + count; ++i)
-      request.creations.push_back({2, std::to_string(i), 3, "User:alice", host, 3, 3});
+      request.creations.push_back({.resourceType = 2,
+                                   .resourceName = std::to_string(i),
+                                   .resourcePatternType = 3,
+                                   .principal = "User:alice",
+                                   .host = host,
+                                   .operation = 3,
+                                   .permissionType = 3});
     request.creations.push_back(request.creations.front());
     const auto outcome = changeAtOnce<AclCreation>(context(), request);
     apply(outcome.records);
@@ -22,7 +28,13 @@ class AclsControl : public ClusterTest {
   }
   ErrorCode remove(std::optional<std::string> name) {
     protocol::DeleteAclsRequest request;
-    request.filters.push_back({1, std::move(name), 1, std::nullopt, std::nullopt, 1, 1});
+    request.filters.push_back({.resourceTypeFilter = 1,
+                               .resourceNameFilter = std::move(name),
+                               .patternTypeFilter = 1,
+                               .principalFilter = std::nullopt,
+                               .hostFilter = std::nullopt,
+                               .operation = 1,
+                               .permissionType = 1});
     const auto outcome = changeAtOnce<AclDeletion>(context(), request);
     apply(outcome.records);
     return outcome.response.filterResults.at(0).errorCode;
@@ -56,7 +68,13 @@ TEST_F(AclsControl, ASubnetNeedsAMetadataVersionInWhichEveryNodeKnowsSubnets) {
 }
 
 TEST_F(AclsControl, CodeZeroIsInvalidLikeAnyUnknownCode) {
-  const protocol::CreateAclsRequest request{.creations = {{2, "t", 3, "User:alice", "*", 0, 3}}};
+  const protocol::CreateAclsRequest request{.creations = {{.resourceType = 2,
+                                                           .resourceName = "t",
+                                                           .resourcePatternType = 3,
+                                                           .principal = "User:alice",
+                                                           .host = "*",
+                                                           .operation = 0,
+                                                           .permissionType = 3}}};
   EXPECT_EQ(changeAtOnce<AclCreation>(context(), request).response.results.at(0).errorCode, ErrorCode::InvalidRequest);
 }
 
@@ -64,8 +82,20 @@ TEST_F(AclsControl, FiltersThatMatchTheSameAclsListThemOnlyUpToALimit) {
   constexpr std::size_t kAcls = 100;
   ASSERT_EQ(create(0, kAcls), ErrorCode::None);
   protocol::DeleteAclsRequest request;
-  request.filters.assign(1000, {1, std::nullopt, 1, std::nullopt, std::nullopt, 1, 1});
-  request.filters.push_back({1, std::nullopt, 1, "User:alice", std::nullopt, 1, 1});
+  request.filters.assign(1000, {.resourceTypeFilter = 1,
+                                .resourceNameFilter = std::nullopt,
+                                .patternTypeFilter = 1,
+                                .principalFilter = std::nullopt,
+                                .hostFilter = std::nullopt,
+                                .operation = 1,
+                                .permissionType = 1});
+  request.filters.push_back({.resourceTypeFilter = 1,
+                             .resourceNameFilter = std::nullopt,
+                             .patternTypeFilter = 1,
+                             .principalFilter = "User:alice",
+                             .hostFilter = std::nullopt,
+                             .operation = 1,
+                             .permissionType = 1});
   const auto outcome = changeAtOnce<AclDeletion>(context(), request);
   apply(outcome.records);
   EXPECT_EQ(count(), 0U);

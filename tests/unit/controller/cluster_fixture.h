@@ -24,7 +24,14 @@ class ClusterTest : public testing::Test {
     }
   }
 
-  [[nodiscard]] ControlContext context() { return {*image_, config_, *random_, log_, 1, offline_}; }
+  [[nodiscard]] ControlContext context() {
+    return {.image = *image_,
+            .config = config_,
+            .random = *random_,
+            .log = log_,
+            .brokerId = 1,
+            .offlineDirectories = offline_};
+  }
   /// Replays records as a commit would.
   void apply(const RecordList& records) {
     image::ImageBuilder builder(image_);

@@ -30,7 +30,8 @@ class ConfigsControl : public ClusterTest {
     request.resources.emplace_back();
     request.resources[0].resourceType = static_cast<std::int8_t>(resource.type);
     request.resources[0].resourceName = resource.name;
-    request.resources[0].configs.push_back({key, op, std::move(value), {}});
+    request.resources[0].configs.push_back(
+        {.name = key, .configOperation = op, .value = std::move(value), .unknownTaggedFields = {}});
     const auto outcome = incrementalAlterConfigs(context(), request);
     apply(outcome.records);
     return outcome.response.responses[0].errorCode;
@@ -41,7 +42,8 @@ class ConfigsControl : public ClusterTest {
   /// Stores a broker's setting without any check, as an older version might have.
   void store(const std::string& broker, const std::string& key, const std::string& value) {
     RecordList records;
-    ASSERT_TRUE(records.add(protocol::ConfigRecord{4, broker, key, value}, 0));
+    ASSERT_TRUE(
+        records.add(protocol::ConfigRecord{.resourceType = 4, .resourceName = broker, .name = key, .value = value}, 0));
     apply(records);
   }
   EffectiveConfig effective(const char* key) {
@@ -299,7 +301,8 @@ TEST_F(ConfigsControl, RejectsAResourceThatAppearsTwice) {
   for (auto& resource : request.resources) {
     resource.resourceType = 2;
     resource.resourceName = "t";
-    resource.configs.push_back({"segment.ms", kSet, "60000", {}});
+    resource.configs.push_back(
+        {.name = "segment.ms", .configOperation = kSet, .value = "60000", .unknownTaggedFields = {}});
   }
   const auto outcome = incrementalAlterConfigs(context(), request);
   for (const auto& response : outcome.response.responses) EXPECT_EQ(response.errorCode, ErrorCode::InvalidRequest);

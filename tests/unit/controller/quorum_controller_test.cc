@@ -67,8 +67,10 @@ class QuorumControllerTest : public testing::Test {
     how.worker = &worker_;
     metadata_ = raft::MetadataLog::open(how).value();
     raft_ = raft::RaftDriver::open(raftOptions(1), *metadata_).value();
-    controller_ = std::make_unique<QuorumController>(QuorumController::Options{1, &config_, &clock_, random_.get(), {}},
-                                                     *metadata_, *raft_);
+    controller_ = std::make_unique<QuorumController>(
+        QuorumController::Options{
+            .nodeId = 1, .config = &config_, .clock = &clock_, .random = random_.get(), .log = {}},
+        *metadata_, *raft_);
     BrokerRegistration broker;
     broker.id = 1;
     broker.logDirs = {Uuid{5, 1}};

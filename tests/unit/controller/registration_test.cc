@@ -37,7 +37,15 @@ class Registration : public testing::Test {
     }
     apply(records);
   }
-  [[nodiscard]] ControlContext context() { return {*image_, config_, *random_, log_, 1, {}, image_->offset() + 1}; }
+  [[nodiscard]] ControlContext context() {
+    return {.image = *image_,
+            .config = config_,
+            .random = *random_,
+            .log = log_,
+            .brokerId = 1,
+            .offlineDirectories = {},
+            .nextOffset = image_->offset() + 1};
+  }
   void apply(const RecordList& records) {
     image::ImageBuilder builder(image_);
     std::int64_t offset = image_->offset() + 1;

@@ -222,7 +222,9 @@ TEST_F(TransactionShardTest, RejectedWritesAreRetriedAndAnIdleIdExpires) {
 }
 
 TEST(PendingOffsets, TheLaterRecordWins) {
-  const auto offset = [](std::int64_t value) { return OffsetRecord{"g", "t", 0, OffsetAndMetadata{value}}; };
+  const auto offset = [](std::int64_t value) {
+    return OffsetRecord{.group = "g", .topic = "t", .partition = 0, .value = OffsetAndMetadata{value}};
+  };
   PendingOffsets pending;
   pending.add(offset(10), 1);
   pending.supersede(offset(20));

@@ -176,7 +176,8 @@ TEST_F(ImageBuilderTest, TracksABrokerFromFencedToLive) {
   broker.brokerId = 1;
   broker.brokerEpoch = 2;
   broker.logDirs = {Uuid{7, 7}};
-  broker.endPoints.push_back({"PLAINTEXT", "localhost", 9092, 0, {}});
+  broker.endPoints.push_back(
+      {.name = "PLAINTEXT", .host = "localhost", .port = 9092, .securityProtocol = 0, .unknownTaggedFields = {}});
   ASSERT_TRUE(replay(builder, broker));
   auto image = builder.finish(1).first;
   EXPECT_TRUE(image->liveBrokers().empty());

@@ -349,7 +349,9 @@ TEST(CompactionRecovery, CrashInSwap) {
       ASSERT_EQ((isCleaned ? "0:old=1 " : "") + content, before);
       ASSERT_TRUE(isCleaned || !isFinished);
       expectConsistent(**reopened, disk);
-      EXPECT_THAT((*reopened)->abortedTransactions(0, end), ElementsAre(AbortedTransaction{7, 0, 1, 2}));
+      EXPECT_THAT(
+          (*reopened)->abortedTransactions(0, end),
+          ElementsAre(AbortedTransaction{.producerId = 7, .firstOffset = 0, .lastOffset = 1, .lastStableOffset = 2}));
       EXPECT_THAT((*reopened)->producers().snapshotOffsets(), testing::Contains(end - 1));
     }
   }

@@ -83,12 +83,16 @@ TEST_F(LogTransactions, ABatchCannotOvertakeOneWhoseVerificationFailed) {
 
 TEST_F(LogTransactions, StaleMarkersAreRejected) {
   write(7);
-  EXPECT_EQ(mark({7, 1, true, 4}, true), ErrorCode::None);
-  EXPECT_EQ(mark({7, 1, true, 4}, true), ErrorCode::None);
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, true),
+            ErrorCode::None);
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, true),
+            ErrorCode::None);
   open();
-  EXPECT_EQ(mark({7, 1, true, 3}, true), ErrorCode::TransactionCoordinatorFenced);
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 3}, true),
+            ErrorCode::TransactionCoordinatorFenced);
   EXPECT_EQ(append(7, 1, 0, verify(7, 1)), ErrorCode::None);
-  EXPECT_EQ(mark({7, 1, true, 4}, true), ErrorCode::InvalidProducerEpoch);
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, true),
+            ErrorCode::InvalidProducerEpoch);
 }
 
 TEST_F(LogTransactions, TheLastStableOffsetWaitsForTheOldestReplicatedMarker) {
@@ -117,7 +121,8 @@ TEST_F(LogTransactions, AnAbortIsFoundFromAnEarlierSegment) {
   ASSERT_TRUE(log_->roll(kNow));
   mark({1, 0, false});
   write(1);
-  EXPECT_THAT(abortedAt(1), testing::ElementsAre(AbortedTransaction{1, 0, 4, 5}));
+  EXPECT_THAT(abortedAt(1), testing::ElementsAre(AbortedTransaction{
+                                .producerId = 1, .firstOffset = 0, .lastOffset = 4, .lastStableOffset = 5}));
   EXPECT_THAT(abortedAt(5), testing::IsEmpty());
   EXPECT_EQ(disk_.bytes(inDirectory(segmentFileName(4, ".txnindex"))).size(), 34U);
 }

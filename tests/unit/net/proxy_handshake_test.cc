@@ -14,8 +14,12 @@ namespace {
 
 using std::string_literals::operator""s;
 
-Proxy socksProxy(std::string user = "") { return {Proxy::Protocol::Socks5, {"proxy", 1}, std::move(user), "pw"}; }
-Proxy httpProxy(std::string user = "") { return {Proxy::Protocol::Http, {"proxy", 1}, std::move(user), "pw"}; }
+Proxy socksProxy(std::string user = "") {
+  return {.protocol = Proxy::Protocol::Socks5, .address = {"proxy", 1}, .user = std::move(user), .password = "pw"};
+}
+Proxy httpProxy(std::string user = "") {
+  return {.protocol = Proxy::Protocol::Http, .address = {"proxy", 1}, .user = std::move(user), .password = "pw"};
+}
 
 /// Returns all requests if the handshake ends exactly with `responses`, and otherwise what went wrong.
 std::string handshakeWith(const Proxy& proxy, const std::string& host, const std::string& responses) {

@@ -78,8 +78,11 @@ TEST(JavaStore, NamesThePasswordAtFault) {
 }
 
 TEST(JavaStore, BoundsTheIterationsOfTheWholeFile) {
-  EXPECT_EQ(storeError("openssl.p12", {true, "secret", "", 30}), "accepted");
-  EXPECT_THAT(storeError("openssl.p12", {true, "secret", "", 29}), HasSubstr("more than 29 iterations"));
+  EXPECT_EQ(storeError("openssl.p12", {.needsKey = true, .password = "secret", .keyPassword = "", .maxIterations = 30}),
+            "accepted");
+  EXPECT_THAT(
+      storeError("openssl.p12", {.needsKey = true, .password = "secret", .keyPassword = "", .maxIterations = 29}),
+      HasSubstr("more than 29 iterations"));
 }
 
 TEST(JavaStore, RefusesEveryTruncatedFile) {

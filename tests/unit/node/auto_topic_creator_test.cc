@@ -35,7 +35,7 @@ class ImplicitCreation : public NodeRequests {
     if (hasControllerListener) {
       settings.emplace_back("controller.listener.names", "CONTROLLER");
       settings.emplace_back("listeners", "PLAINTEXT://one:9092,CONTROLLER://one:9093");
-      controllerEndpoints.push_back({"CONTROLLER", "one", 9093, 0});
+      controllerEndpoints.push_back({.listener = "CONTROLLER", .host = "one", .port = 9093, .securityProtocol = 0});
     }
     config_ = config::BrokerConfig::make(settings).value();
     node_ = Node::start({.config = config_,
@@ -46,7 +46,7 @@ class ImplicitCreation : public NodeRequests {
                          .log = Log([this](LogLevel level, std::string_view line) {
                            if (level == LogLevel::Warn) warnings_.emplace_back(line);
                          }),
-                         .endpoints = {{"PLAINTEXT", "one", 9092, 0}},
+                         .endpoints = {{.listener = "PLAINTEXT", .host = "one", .port = 9092, .securityProtocol = 0}},
                          .controllerEndpoints = controllerEndpoints,
                          .transport = &transport_})
                 .value();
@@ -58,7 +58,9 @@ class ImplicitCreation : public NodeRequests {
     request.clusterId = node_->context().clusterId;
     request.incarnationId = Uuid::random(*random_);
     request.logDirs = {Uuid::random(*random_)};
-    image::addEndpoints({{"PLAINTEXT", "other", static_cast<std::uint16_t>(id), 0}}, request.listeners);
+    image::addEndpoints(
+        {{.listener = "PLAINTEXT", .host = "other", .port = static_cast<std::uint16_t>(id), .securityProtocol = 0}},
+        request.listeners);
     image::addSupportedFeatures(request.features);
     node_->controllerContext().quorum->registerBroker(
         request, [](const auto& response) { EXPECT_EQ(response.errorCode, ErrorCode::None); });

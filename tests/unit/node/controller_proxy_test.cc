@@ -45,12 +45,14 @@ class ControllerProxyTest : public ::testing::Test {
     options.network = &electorate_;
     raft_ = raft::RaftDriver::open(options, *metadata_).value();
     controller_ = std::make_unique<controller::QuorumController>(
-        controller::QuorumController::Options{1, &config_, &loop_.clock(), random_.get(), {}}, *metadata_, *raft_);
+        controller::QuorumController::Options{
+            .nodeId = 1, .config = &config_, .clock = &loop_.clock(), .random = random_.get(), .log = {}},
+        *metadata_, *raft_);
     EXPECT_TRUE(controller_->join());
     for (int i = 0; i < 100 && !controller_->isActive(); ++i) loop_.advance(50ms);
     EXPECT_TRUE(controller_->isActive());
-    channel_ =
-        std::make_unique<ControllerChannel>(ControllerChannel::Options{{&transport_, random_.get(), 1, "cluster"}});
+    channel_ = std::make_unique<ControllerChannel>(ControllerChannel::Options{
+        {.transport = &transport_, .random = random_.get(), .nodeId = 1, .clusterId = "cluster"}});
     channel_->attach(*raft_);
     proxy_ =
         std::make_unique<ControllerProxy>(*controller_, *raft_, *channel_, loop_,

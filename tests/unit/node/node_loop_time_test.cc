@@ -148,12 +148,13 @@ class LoopTime : public testing::Test {
     config_ = config::BrokerConfig::make({{"log.dirs", "/data"}, {"auto.create.topics.enable", "false"}}).value();
     request_.listener = "PLAINTEXT";
     request_.local = {"10.0.0.7", 9092};
-    auto started = Node::start({.config = config_,
-                                .disk = disk_,
-                                .worker = meter_,
-                                .loop = meter_.loop,
-                                .random = *random_,
-                                .endpoints = {{"PLAINTEXT", "", 9092, 0}}});
+    auto started =
+        Node::start({.config = config_,
+                     .disk = disk_,
+                     .worker = meter_,
+                     .loop = meter_.loop,
+                     .random = *random_,
+                     .endpoints = {{.listener = "PLAINTEXT", .host = "", .port = 9092, .securityProtocol = 0}}});
     EXPECT_TRUE(started) << started.error().message();
     node_ = *std::move(started);
   }

@@ -210,10 +210,22 @@ std::vector<Row> settingRows() {
   const Buffer password = Buffer::copyOf(asBytes("password"));
   const Expected rejectsUser{.ifRepeated = {ErrorCode::DuplicateResource}};
   const auto aclOf = [](const std::string& topic) {
-    return CreateAclsRequest{.creations = {{kTopicResource, topic, 3, "User:a", "*", 3, 3}}};
+    return CreateAclsRequest{.creations = {{.resourceType = kTopicResource,
+                                            .resourceName = topic,
+                                            .resourcePatternType = 3,
+                                            .principal = "User:a",
+                                            .host = "*",
+                                            .operation = 3,
+                                            .permissionType = 3}}};
   };
   const auto filterOf = [](const std::string& principal) {
-    return DeleteAclsRequest{.filters = {{kTopicResource, std::nullopt, 3, principal, std::nullopt, 1, 1}}};
+    return DeleteAclsRequest{.filters = {{.resourceTypeFilter = kTopicResource,
+                                          .resourceNameFilter = std::nullopt,
+                                          .patternTypeFilter = 3,
+                                          .principalFilter = principal,
+                                          .hostFilter = std::nullopt,
+                                          .operation = 1,
+                                          .permissionType = 1}}};
   };
   return {
       fixedRow(4, DescribeConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms"}}}}}),
@@ -234,7 +246,12 @@ std::vector<Row> settingRows() {
       fixedRow(1, AlterClientQuotasRequest{.entries = {{{{"user", "user-0"}}, {{"producer_byte_rate", 1e9}}}}},
                kRejectsDuplicates),
       fixedRow(0, DescribeUserScramCredentialsRequest{.users = {{{"user-0"}}}}, rejectsUser),
-      fixedRow(0, AlterUserScramCredentialsRequest{.upsertions = {{"user-0", 1, 4096, password, password}}},
+      fixedRow(0,
+               AlterUserScramCredentialsRequest{.upsertions = {{.name = "user-0",
+                                                                .mechanism = 1,
+                                                                .iterations = 4096,
+                                                                .salt = password,
+                                                                .saltedPassword = password}}},
                rejectsUser),
       fixedRow(0, AlterUserScramCredentialsRequest{.deletions = {{"nobody", 1}}},
                {.once = ErrorCode::ResourceNotFound}),

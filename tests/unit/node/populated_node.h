@@ -107,7 +107,14 @@ class PopulatedNode : private ServingNode {
 
   void storeAcls(const std::string& principal, int count) {
     protocol::CreateAclsRequest create;
-    for (int i = 0; i < count; ++i) create.creations.push_back({kTopicResource, newName(), 3, principal, "*", 3, 3});
+    for (int i = 0; i < count; ++i)
+      create.creations.push_back({.resourceType = kTopicResource,
+                                  .resourceName = newName(),
+                                  .resourcePatternType = 3,
+                                  .principal = principal,
+                                  .host = "*",
+                                  .operation = 3,
+                                  .permissionType = 3});
     call(create, 3);
   }
 

@@ -50,12 +50,13 @@ class ServingNode {
   }
 
   void start() {
-    auto started = Node::start({.config = config_,
-                                .disk = disk_,
-                                .worker = worker_,
-                                .loop = loop_,
-                                .random = *random_,
-                                .endpoints = {{"PLAINTEXT", "", 9092, 0}}});
+    auto started =
+        Node::start({.config = config_,
+                     .disk = disk_,
+                     .worker = worker_,
+                     .loop = loop_,
+                     .random = *random_,
+                     .endpoints = {{.listener = "PLAINTEXT", .host = "", .port = 9092, .securityProtocol = 0}}});
     ASSERT_TRUE(started) << started.error().message();
     node_ = *std::move(started);
   }

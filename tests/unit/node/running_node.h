@@ -31,7 +31,7 @@ class Running {
   explicit Running(log::Disk& disk, const config::BrokerConfig::Entries& settings = {{"log.dirs", "/data"}},
                    const std::string& bootId = "one", bool hasNetwork = false)
       : config_(config::BrokerConfig::make(settings).value()) {
-    Node::Options options{config_, disk, worker, loop, *random_};
+    Node::Options options{.config = config_, .disk = disk, .worker = worker, .loop = loop, .random = *random_};
     options.log = Log([this](LogLevel, std::string_view line) { errors.emplace_back(line); }, LogLevel::Error);
     options.bootId = bootId;
     options.failed = [this](const Error& error) { failure = error; };

@@ -139,12 +139,12 @@ class SenderHarness : public ::testing::Test {
       for (const auto& partition : topic.partitionData) {
         const auto view = record::RecordBatchView::parse(record::joined(*partition.records));
         EXPECT_TRUE(view && view->checkCrc());
-        SentBatch batch{topic.name,
-                        partition.index,
-                        view->header().producerId,
-                        view->header().producerEpoch,
-                        view->header().baseSequence,
-                        {}};
+        SentBatch batch{.topic = topic.name,
+                        .partition = partition.index,
+                        .producerId = view->header().producerId,
+                        .epoch = view->header().producerEpoch,
+                        .sequence = view->header().baseSequence,
+                        .values = {}};
         auto reader = view->records(1 << 24);
         record::RecordView record;
         while (reader->next(record)) batch.values.emplace_back(asText(*record.value));

@@ -39,7 +39,9 @@ class Transactions : public SenderHarness {
   }
   ErrorCode call(Call which) { return transactions->call(which).code(); }
   ErrorCode sendOffsets(std::int64_t offset = 3) {
-    const GroupOffsets offsets{{{{"in", 0}, {.offset = offset}}}, {"g", 4, "member", "instance"}};
+    const GroupOffsets offsets{
+        {{{"in", 0}, {.offset = offset}}},
+        {.groupId = "g", .generationId = 4, .memberId = "member", .groupInstanceId = "instance"}};
     return transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>(offsets)).code();
   }
   void respondToFeatures(std::int16_t level, std::int16_t initVersion = 5) {

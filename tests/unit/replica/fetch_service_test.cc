@@ -27,7 +27,14 @@ class IdlePartitions : public ReplicaManagerTest {
   }
   void assign(std::int32_t index, std::vector<std::int32_t> isr, std::int32_t leaderEpoch = 0) {
     const TopicPartition name{"orders", index};
-    ASSERT_TRUE(manager_->apply({name, TestTopics::idOf(1), 1, leaderEpoch, ++partitionEpoch_, {1, 2}, isr}, {}));
+    ASSERT_TRUE(manager_->apply({.partition = name,
+                                 .topicId = TestTopics::idOf(1),
+                                 .leader = 1,
+                                 .leaderEpoch = leaderEpoch,
+                                 .partitionEpoch = ++partitionEpoch_,
+                                 .replicas = {1, 2},
+                                 .isr = isr},
+                                {}));
   }
   void write(std::int32_t index) {
     manager_->append({"orders", index}, batchOf({.records = 1}), {.requiredAcks = 1}, [](const log::AppendResult&) {});
@@ -50,10 +57,16 @@ class IdlePartitions : public ReplicaManagerTest {
     examined_ = 0;
     response_.reset();
     const auto mayRead = [this](std::string_view) { return ++examined_ > 0; };
-    service_.fetch({request, 17, params_, topics_.image(), mayRead, [](Purgatory::Id) {}}, [this](FetchResult result) {
-      sessionId_ = result.session.sessionId;
-      response_ = std::move(result.partitions);
-    });
+    service_.fetch({.request = request,
+                    .version = 17,
+                    .params = params_,
+                    .image = topics_.image(),
+                    .mayRead = mayRead,
+                    .onWaiting = [](Purgatory::Id) {}},
+                   [this](FetchResult result) {
+                     sessionId_ = result.session.sessionId;
+                     response_ = std::move(result.partitions);
+                   });
     loop_.runPosted();
   }
   /// Sends a request and lets its wait end.

@@ -15,7 +15,13 @@ using testing::IsEmpty;
 class Cleaning : public ReplicaManagerTest {
  protected:
   log::PartitionLog& host(std::int32_t partition, const Uuid& topicId = kTopicId) {
-    const PartitionAssignment assignment{{"orders", partition}, topicId, 1, 0, 0, {1}, {1}};
+    const PartitionAssignment assignment{.partition = {"orders", partition},
+                                         .topicId = topicId,
+                                         .leader = 1,
+                                         .leaderEpoch = 0,
+                                         .partitionEpoch = 0,
+                                         .replicas = {1},
+                                         .isr = {1}};
     EXPECT_TRUE(manager_->apply(assignment, log::test::compacted()));
     return manager_->find({"orders", partition})->log();
   }

@@ -81,7 +81,8 @@ TEST(JsonFormat, ComparesReferencedSchemas) {
       return jsonSchema("'$id':'http://a/b/main.json','items':{'$ref':'../c.json#/$defs/x'}",
                         {{name, doubleQuoted("{'$defs':{'x':{'$ref':'#/$defs/y'},'y':{'type':'" + type + "'}}}")}});
     };
-    expectVerdicts({name, name, "OK", "#/items: the writer allows number"}, with("integer"), with("number"));
+    expectVerdicts({.before = name, .after = name, .backward = "OK", .forward = "#/items: the writer allows number"},
+                   with("integer"), with("number"));
   }
 }
 
@@ -91,7 +92,8 @@ TEST(JsonFormat, BoundsItsWork) {
                       times(length, "'d%':{'type':'object','properties':{'a':{'$ref':'#/d^'},'b':{'$ref':'#/d^'}}},") +
                       "'d" + std::to_string(length) + "':{'type':'" + type + "'}");
   };
-  expectVerdicts({"2^40 paths", "", "OK", "only integer"}, chain(40, "integer"), chain(40, "number"));
+  expectVerdicts({.before = "2^40 paths", .after = "", .backward = "OK", .forward = "only integer"},
+                 chain(40, "integer"), chain(40, "number"));
   EXPECT_THAT(verdict(chain(100, "number"), chain(100, "integer")), HasSubstr("NONE"));
   EXPECT_THAT(verdict(jsonSchema("'minimum':1"), jsonSchema("'allOf':[" + times(60, "{'anyOf':[{},{}]},") + "{}]")),
               HasSubstr("NONE"));

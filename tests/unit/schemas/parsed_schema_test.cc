@@ -13,7 +13,7 @@ TEST(AvroFormat, UsesImportedTypes) {
 }
 
 TEST(AvroFormat, ReaderMayBeWiderThanWriter) {
-  const Change change{R"("int")", R"("long")", "OK", "long"};
+  const Change change{.before = R"("int")", .after = R"("long")", .backward = "OK", .forward = "long"};
   expectVerdicts(change, parsed(SchemaType::Avro, change.before), parsed(SchemaType::Avro, change.after));
 }
 

@@ -87,9 +87,10 @@ TEST(ProtobufFormat, RefusesVersionsOfAnImportThatEncodeDifferently) {
   const auto problemWith = [](const std::string& used, const std::string& unused) {
     const std::string start =
         "syntax = 'proto3'; package p; enum C { EUR = 0; } message Y { enum C { CHF = 0; } } message M { ";
-    const Imports imports{{"m.proto", start + used + " }", "version 1"},
-                          {"moved.proto", start + "}", "an import of version 2", true},
-                          {"m.proto", start + unused + " }", "version 2", true}};
+    const Imports imports{
+        {"m.proto", start + used + " }", "version 1"},
+        {.name = "moved.proto", .text = start + "}", .origin = "an import of version 2", .isUnused = true},
+        {.name = "m.proto", .text = start + unused + " }", .origin = "version 2", .isUnused = true}};
     const auto schema = parseSchema({SchemaType::Protobuf, "import 'm.proto'; message N {}", imports});
     return schema ? "" : schema.error().context();
   };

@@ -18,7 +18,13 @@ using image::PatternType;
 using image::Permission;
 
 Acl topicAcl(Permission permission, PatternType pattern, std::string name, Operation operation = Read) {
-  return {ResourceType::Topic, pattern, std::move(name), "User:alice", "*", operation, permission};
+  return {.type = ResourceType::Topic,
+          .pattern = pattern,
+          .name = std::move(name),
+          .principal = "User:alice",
+          .host = "*",
+          .operation = operation,
+          .permission = permission};
 }
 
 class StandardAuthorizerTest : public testing::Test {

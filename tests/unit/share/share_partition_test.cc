@@ -68,7 +68,10 @@ class SharePartitionTest : public testing::Test {
     const SharePartition::Write write = partition->pendingWrite();
     SharePartition::StoredState stored{.startOffset = write.startOffset};
     for (const auto& batch : write.stateBatches)
-      stored.stateBatches.push_back({batch.firstOffset, batch.lastOffset, batch.deliveryState, batch.deliveryCount});
+      stored.stateBatches.push_back({.firstOffset = batch.firstOffset,
+                                     .lastOffset = batch.lastOffset,
+                                     .deliveryState = batch.deliveryState,
+                                     .deliveryCount = batch.deliveryCount});
     partition.emplace(settings, stored, stored.startOffset);
   }
 

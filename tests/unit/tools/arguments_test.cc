@@ -16,7 +16,11 @@ constexpr Option kOptions[] = {
     {"partitions", Takes::Value, "N", "How many.", 'n'},
 };
 constexpr RetiredOption kRetired[] = {{"zookeeper", "--zookeeper was removed: use --bootstrap-server"}};
-constexpr Command kCommand = {"A test.", "--topic TOPIC", "  test --topic x\n", kOptions, kRetired};
+constexpr Command kCommand = {.summary = "A test.",
+                              .usage = "--topic TOPIC",
+                              .examples = "  test --topic x\n",
+                              .options = kOptions,
+                              .retired = kRetired};
 
 Arguments parse(std::vector<std::string> words) { return parseArguments(kCommand, std::move(words)); }
 

@@ -26,7 +26,10 @@ TEST(Exporter, OmitsUnknownValuesAndTheSumsThatNeedThem) {
                     {.id = 3, .isBroker = false}};
   snapshot.topics = {{.name = "t", .partitions = {{.replicas = {{2, false}}}}}};
   snapshot.groups = {{.id = "g", .error = "timed out"}};
-  snapshot.groups[0].partitions = {{{"t", 0}, 5}, {{"t", 1}, 123456789012, 123456789019, 7}, {{"u", 0}}};
+  snapshot.groups[0].partitions = {
+      {{"t", 0}, 5},
+      {.partition = {"t", 1}, .committed = 123456789012, .highWatermark = 123456789019, .lag = 7},
+      {{"u", 0}}};
   EXPECT_THAT(
       exportedLines(snapshot, "kafka_"),
       testing::ElementsAre(R"(broker_info{address="a:1",id="1"} 1)", "brokers 1", R"(topic_partitions{topic="t"} 1)",
@@ -43,7 +46,8 @@ TEST(Exporter, OmitsUnknownValuesAndTheSumsThatNeedThem) {
 
 TEST(Exporter, GivesShareGroupsTheirOwnMetricsAndNoPartialSums) {
   Snapshot snapshot{.groups = {{.id = "g", .type = "Share", .state = "Empty"}}};
-  snapshot.groups[0].partitions = {{{"t", 0}, 5, 9, 2}, {.partition = {"t", 1}, .error = "NOT_COORDINATOR"}};
+  snapshot.groups[0].partitions = {{.partition = {"t", 0}, .committed = 5, .highWatermark = 9, .lag = 2},
+                                   {.partition = {"t", 1}, .error = "NOT_COORDINATOR"}};
   EXPECT_THAT(exportedLines(snapshot, "kafka_"),
               testing::ElementsAre("brokers 0", R"(sharegroup_members{sharegroup="g"} 0)",
                                    R"(sharegroup_start_offset{sharegroup="g",partition="0",topic="t"} 5)",

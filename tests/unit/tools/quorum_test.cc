@@ -13,8 +13,18 @@ QuorumInfo quorum() {
   info.leaderId = 2;
   info.leaderEpoch = 5;
   info.highWatermark = 90;
-  info.voters = {{1, "JEXY6aqzQY-32P5TStzaFg", 95, 900, 800}, {2, "MvDxzVmcRsaTz33bUuRU6A", 100, 1000, 1000}};
-  info.observers = {{7, "", 60, {}, {}}};
+  info.voters = {{.replicaId = 1,
+                  .directoryId = "JEXY6aqzQY-32P5TStzaFg",
+                  .logEndOffset = 95,
+                  .lastFetchTimestamp = 900,
+                  .lastCaughtUpTimestamp = 800},
+                 {.replicaId = 2,
+                  .directoryId = "MvDxzVmcRsaTz33bUuRU6A",
+                  .logEndOffset = 100,
+                  .lastFetchTimestamp = 1000,
+                  .lastCaughtUpTimestamp = 1000}};
+  info.observers = {
+      {.replicaId = 7, .directoryId = "", .logEndOffset = 60, .lastFetchTimestamp = {}, .lastCaughtUpTimestamp = {}}};
   info.nodes[1] = {{"CONTROLLER", "::1", 9093}, {"OTHER", "host1", 9094}};
   return info;
 }
