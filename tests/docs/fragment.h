@@ -31,7 +31,7 @@ using namespace std::chrono_literals;
 namespace docs {
 
 /// Imitates a service's running flag: true for the first few checks. Threading: one thread.
-class Running {
+class RunningFlag {
  public:
   explicit operator bool() { return left_-- > 0; }
 
@@ -67,7 +67,7 @@ inline int run(void (*block)()) {
 
 #define DOCS_COMMON                                                              \
   [[maybe_unused]] klamm::Config config{{"bootstrap.servers", docs::servers()}}; \
-  [[maybe_unused]] docs::Running running;                                        \
+  [[maybe_unused]] docs::RunningFlag running;                                    \
   [[maybe_unused]] const docs::Handle handle;
 #define DOCS_PRODUCER klamm::Producer<std::string, std::string> producer(config);
 #define DOCS_CONSUMER                                                  \

@@ -82,7 +82,7 @@ TEST_F(TransactionalProduce, RejectsAPlainBatchDuringATransaction) {
 }
 
 TEST_F(TransactionalProduce, LateRequestsCannotJoinTheNextTransaction) {
-  const Identity late = producer_;
+  const ProducerIdentity late = producer_;
   EXPECT_EQ(write(producer_), ErrorCode::None);
   finish(producer_, kCommit);
   EXPECT_EQ(write(late, 1), ErrorCode::InvalidProducerEpoch);

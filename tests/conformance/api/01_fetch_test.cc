@@ -85,7 +85,7 @@ TEST_F(TransactionalFetch, AMarkerSmallerThanMinBytesStillWakesAWaitingFetch) {
 }
 
 TEST_F(TransactionalFetch, TheOldestTransactionHoldsTheLastStableOffsetButNotBelowTheLogStart) {
-  Identity second = newProducer();
+  ProducerIdentity second = newProducer();
   append();
   EXPECT_EQ(write(producer_), ErrorCode::None);
   append();

@@ -66,7 +66,7 @@ TEST_F(InitProducerId, ReportsFencingFromVersion4) {
 TEST_F(InitProducerId, AbortsTheTransactionOfAnOlderInstance) {
   for (std::int16_t version = 11; version <= 12; ++version) {
     SCOPED_TRACE(version);
-    const Identity old = newProducer();
+    const ProducerIdentity old = newProducer();
     if (version == kProduceV1) {
       EXPECT_EQ(addPartition(old), ErrorCode::None);
     }

@@ -91,7 +91,7 @@ TEST_F(EndTxn, ARetrySucceedsOnlyWithTheSameDecision) {
     SCOPED_TRACE(version);
     for (const bool decision : {kCommit, kAbort}) {
       SCOPED_TRACE(decision);
-      const Identity sent = producer_;
+      const ProducerIdentity sent = producer_;
       EXPECT_EQ(addPartition(producer_), ErrorCode::None);
       finish(producer_, decision, version);
       const auto retried = endTxn(sent, decision, version);
@@ -125,8 +125,8 @@ TEST_F(EndTxn, AFencedInstanceIsNotMistakenForARetry) {
 }
 
 TEST_F(EndTxn, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
-  const Identity v1 = newProducer(1);
-  const Identity v2 = newProducer(1);
+  const ProducerIdentity v1 = newProducer(1);
+  const ProducerIdentity v2 = newProducer(1);
   EXPECT_EQ(addPartition(v1, 3), ErrorCode::None);
   EXPECT_EQ(addPartition(v2, 5), ErrorCode::None);
   awaitState(v1, "CompleteAbort");

@@ -95,7 +95,7 @@ TEST_F(TxnOffsetCommit, TheLaterRecordWinsWhicheverCommitsFirst) {
   finish(producer_, kCommit);
   EXPECT_EQ(fetchOffset(true).committedOffset, 5);
 
-  Identity second = newProducer();
+  ProducerIdentity second = newProducer();
   EXPECT_EQ(sendOffset(offsetRequest(producer_, 30)), ErrorCode::None);
   EXPECT_EQ(sendOffset(offsetRequest(second, 20)), ErrorCode::None);
   finish(second, kCommit);

@@ -8,24 +8,24 @@ namespace {
 class ConsumerGroupHeartbeat : public ConsumerGroups {};
 
 TEST_F(ConsumerGroupHeartbeat, RejectsMalformedRequests) {
-  const std::vector<std::function<void(Beat&)>> defects = {
-      [](Beat& request) { request.memberId = ""; },
-      [](Beat& request) { request.groupId = " "; },
-      [](Beat& request) { request.instanceId = ""; },
-      [](Beat& request) { request.rackId = ""; },
-      [](Beat& request) { request.memberEpoch = -3; },
-      [](Beat& request) { request.memberEpoch = -2; },
-      [](Beat& request) { request.rebalanceTimeoutMs = -1; },
-      [](Beat& request) { request.topicPartitions.reset(); },
-      [](Beat& request) { request.topicPartitions->emplace_back(); },
-      [](Beat& request) { request.subscribedTopicNames.reset(); },
+  const std::vector<std::function<void(HeartbeatRequest&)>> defects = {
+      [](HeartbeatRequest& request) { request.memberId = ""; },
+      [](HeartbeatRequest& request) { request.groupId = " "; },
+      [](HeartbeatRequest& request) { request.instanceId = ""; },
+      [](HeartbeatRequest& request) { request.rackId = ""; },
+      [](HeartbeatRequest& request) { request.memberEpoch = -3; },
+      [](HeartbeatRequest& request) { request.memberEpoch = -2; },
+      [](HeartbeatRequest& request) { request.rebalanceTimeoutMs = -1; },
+      [](HeartbeatRequest& request) { request.topicPartitions.reset(); },
+      [](HeartbeatRequest& request) { request.topicPartitions->emplace_back(); },
+      [](HeartbeatRequest& request) { request.subscribedTopicNames.reset(); },
   };
   for (std::size_t i = 0; i < defects.size(); ++i) {
-    Beat request = beatOf("a");
+    HeartbeatRequest request = beatOf("a");
     defects[i](request);
     EXPECT_EQ(beat(request).errorCode, ErrorCode::InvalidRequest) << i;
   }
-  Beat request = beatOf("a");
+  HeartbeatRequest request = beatOf("a");
   request.subscribedTopicRegex = "(?=x)";
   EXPECT_EQ(beat(request).errorCode, ErrorCode::InvalidRegularExpression);
   request.serverAssignor = "sticky";
@@ -35,28 +35,28 @@ TEST_F(ConsumerGroupHeartbeat, RejectsMalformedRequests) {
 }
 
 TEST_F(ConsumerGroupHeartbeat, ARepeatedTopicCountsOnce) {
-  Beat request = beatOf("a");
+  HeartbeatRequest request = beatOf("a");
   request.subscribedTopicNames = std::vector<std::string>(20'001, "t");
   EXPECT_EQ(beat(request).errorCode, ErrorCode::None);
 }
 
 TEST_F(ConsumerGroupHeartbeat, Version0CreatesTheMemberId) {
-  const Beaten joined = beat(beatOf(""), 0);
+  const HeartbeatResponse joined = beat(beatOf(""), 0);
   EXPECT_EQ(joined.memberId.value().size(), 22U);
   EXPECT_EQ(joined.memberEpoch, 2);
   EXPECT_EQ(joined.heartbeatIntervalMs, isKafka() ? 5000 : 500);
-  const Beaten left = beat(beatOf(*joined.memberId, -1), 0);
-  EXPECT_EQ(left, (Beaten{.memberId = joined.memberId, .memberEpoch = -1}));
+  const HeartbeatResponse left = beat(beatOf(*joined.memberId, -1), 0);
+  EXPECT_EQ(left, (HeartbeatResponse{.memberId = joined.memberId, .memberEpoch = -1}));
   EXPECT_EQ(beat(beatOf(*joined.memberId, 2), 0).errorCode, ErrorCode::UnknownMemberId);
 }
 
 TEST_F(ConsumerGroupHeartbeat, HandsOverAPartitionAndFencesOldEpochs) {
   EXPECT_THAT(assignedIn(beat(beatOf("a"))), ElementsAre(0, 1));
-  const Beaten second = beat(beatOf("b"));
+  const HeartbeatResponse second = beat(beatOf("b"));
   EXPECT_TRUE(second.assignment && second.assignment->topicPartitions.empty());
-  const Beaten revoking = awaitAssigned(beatOf("a", 2, {0, 1}), 1);
+  const HeartbeatResponse revoking = awaitAssigned(beatOf("a", 2, {0, 1}), 1);
   EXPECT_EQ(revoking.memberEpoch, 2);
-  const Beat unchanged{.groupId = group_, .memberId = "a", .memberEpoch = 2};
+  const HeartbeatRequest unchanged{.groupId = group_, .memberId = "a", .memberEpoch = 2};
   EXPECT_EQ(beat(unchanged).assignment, std::nullopt);
   EXPECT_THAT(assignedIn(beat(beatOf("b", second.memberEpoch))), IsEmpty());
 
@@ -81,7 +81,7 @@ TEST_F(ConsumerGroupHeartbeat, HandsOverAPartitionAndFencesOldEpochs) {
 
 TEST_F(ConsumerGroupHeartbeat, AStaticMemberIsReplacedAfterItLeaves) {
   const auto asInstance = [&](const std::string& member, std::int32_t epoch) {
-    Beat request = beatOf(member, epoch);
+    HeartbeatRequest request = beatOf(member, epoch);
     request.instanceId = "i";
     return beat(request);
   };
@@ -89,7 +89,7 @@ TEST_F(ConsumerGroupHeartbeat, AStaticMemberIsReplacedAfterItLeaves) {
   EXPECT_EQ(asInstance("a", 0).errorCode, isKafka() ? ErrorCode::UnreleasedInstanceId : ErrorCode::None);
   EXPECT_EQ(asInstance("b", 0).errorCode, ErrorCode::UnreleasedInstanceId);
   EXPECT_EQ(asInstance("a", -2).memberEpoch, -2);
-  const Beaten replaced = asInstance("b", 0);
+  const HeartbeatResponse replaced = asInstance("b", 0);
   EXPECT_EQ(replaced.memberEpoch, 2);
   EXPECT_THAT(assignedIn(replaced), ElementsAre(0, 1));
   EXPECT_EQ(asInstance("a", 2).errorCode, ErrorCode::FencedInstanceId);
@@ -99,7 +99,7 @@ TEST_F(ConsumerGroupHeartbeat, AStaticMemberIsReplacedAfterItLeaves) {
 }
 
 TEST_F(ConsumerGroupHeartbeat, ResolvesAPatternAfterTheResponse) {
-  Beat request = beatOf("a");
+  HeartbeatRequest request = beatOf("a");
   request.subscribedTopicNames.reset();
   request.subscribedTopicRegex = "(?i)" + topic_;
   request.memberEpoch = beat(request).memberEpoch;

@@ -16,7 +16,7 @@ class ConsumerGroupDescribe : public ConsumerGroups {
 };
 
 TEST_F(ConsumerGroupDescribe, ReportsMembersWithBothAssignments) {
-  Beat first = beatOf("a");
+  HeartbeatRequest first = beatOf("a");
   first.rackId = "r";
   first.serverAssignor = "range";
   beat(first);

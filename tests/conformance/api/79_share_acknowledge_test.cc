@@ -75,13 +75,13 @@ class DeadLetters : public ShareGroups {
   }
   ~DeadLetters() override { deleteTopic(client_, letters_); }
 
-  Fetched fetchLetters() {
+  FetchResult fetchLetters() {
     auto request = fetchRequest(0);
     request.topics.at(0).topic = letters_;
     return fetch(request);
   }
   std::string firstLetter() {
-    Fetched fetched;
+    FetchResult fetched;
     EXPECT_TRUE(eventually([&] {
       fetched = fetchLetters();
       return !batchesOf(fetched).empty();

@@ -9,19 +9,22 @@ namespace klamm::conformance {
 
 class ConsumerGroups : public Groups {
  protected:
-  using Beat = protocol::ConsumerGroupHeartbeatRequest;
-  using Beaten = protocol::ConsumerGroupHeartbeatResponse;
+  using HeartbeatRequest = protocol::ConsumerGroupHeartbeatRequest;
+  using HeartbeatResponse = protocol::ConsumerGroupHeartbeatResponse;
 
   /// Returns a heartbeat with every field, which owns `owned` of the test's topic.
-  Beat beatOf(const std::string& member, std::int32_t epoch = 0, const std::vector<std::int32_t>& owned = {}) const {
-    Beat request{.groupId = group_, .memberId = member, .memberEpoch = epoch, .rebalanceTimeoutMs = 30'000};
+  HeartbeatRequest beatOf(const std::string& member, std::int32_t epoch = 0,
+                          const std::vector<std::int32_t>& owned = {}) const {
+    HeartbeatRequest request{.groupId = group_, .memberId = member, .memberEpoch = epoch, .rebalanceTimeoutMs = 30'000};
     request.subscribedTopicNames = {topic_};
     request.topicPartitions.emplace();
     if (!owned.empty()) request.topicPartitions->push_back({topicId_, owned});
     return request;
   }
-  Beaten beat(const Beat& request, std::int16_t version = 1) { return client_.call(request, version); }
-  static std::vector<std::int32_t> assignedIn(const Beaten& response) {
+  HeartbeatResponse beat(const HeartbeatRequest& request, std::int16_t version = 1) {
+    return client_.call(request, version);
+  }
+  static std::vector<std::int32_t> assignedIn(const HeartbeatResponse& response) {
     std::vector<std::int32_t> partitions;
     if (response.assignment)
       for (const auto& topic : response.assignment->topicPartitions) partitions = topic.partitions;
@@ -29,8 +32,8 @@ class ConsumerGroups : public Groups {
     return partitions;
   }
   /// Repeats the heartbeat until the member is assigned `count` partitions. The broker may delay an assignment.
-  Beaten awaitAssigned(Beat request, std::size_t count) {
-    Beaten response;
+  HeartbeatResponse awaitAssigned(HeartbeatRequest request, std::size_t count) {
+    HeartbeatResponse response;
     EXPECT_TRUE(eventually([&] {
       response = beat(request);
       request.memberEpoch = response.memberEpoch;

@@ -39,7 +39,7 @@ inline Buffer subscription(const std::vector<std::string>& topics) {
 /// Each test has its own group and topic.
 class Groups : public Topics {
  protected:
-  struct Joining {
+  struct JoinOptions {
     std::string memberId = {};
     std::optional<std::string> instance = {};
     std::int16_t version = 9;
@@ -60,7 +60,7 @@ class Groups : public Topics {
     EXPECT_TRUE(eventually([&] { return client_.call(list, 0).errorCode == ErrorCode::None; }));
   }
 
-  protocol::JoinGroupRequest joinRequest(const Joining& how) const {
+  protocol::JoinGroupRequest joinRequest(const JoinOptions& how) const {
     protocol::JoinGroupRequest request;
     request.groupId = how.group.value_or(group_);
     request.memberId = how.memberId;
@@ -75,9 +75,9 @@ class Groups : public Topics {
     }
     return request;
   }
-  protocol::JoinGroupResponse join(const Joining& how) { return client_.call(joinRequest(how), how.version); }
+  protocol::JoinGroupResponse join(const JoinOptions& how) { return client_.call(joinRequest(how), how.version); }
   /// Joins, and retries with the assigned member id if one is required.
-  protocol::JoinGroupResponse joinFully(Joining how) {
+  protocol::JoinGroupResponse joinFully(JoinOptions how) {
     auto response = join(how);
     if (response.errorCode != ErrorCode::MemberIdRequired) return response;
     how.memberId = response.memberId;

@@ -41,7 +41,7 @@ protocol::ProduceRequest Topics::produceRequest(const Buffer& records, std::int3
   return request;
 }
 
-Topics::Produced Topics::produce(const protocol::ProduceRequest& request, std::int16_t version) {
+Topics::ProduceResult Topics::produce(const protocol::ProduceRequest& request, std::int16_t version) {
   return client_.call(request, version).responses.at(0).partitionResponses.at(0);
 }
 
@@ -60,7 +60,7 @@ protocol::FetchRequest Topics::fetchRequest(std::int64_t offset, std::int8_t iso
   return request;
 }
 
-Topics::Fetched Topics::fetch(const protocol::FetchRequest& request, std::int16_t version) {
+Topics::FetchResult Topics::fetch(const protocol::FetchRequest& request, std::int16_t version) {
   return client_.call(request, version).responses.at(0).partitions.at(0);
 }
 
@@ -73,7 +73,7 @@ protocol::ListOffsetsRequest Topics::listRequest(std::int64_t timestamp, std::in
   return request;
 }
 
-Topics::Listed Topics::listOffset(const protocol::ListOffsetsRequest& request, std::int16_t version) {
+Topics::ListOffsetsResult Topics::listOffset(const protocol::ListOffsetsRequest& request, std::int16_t version) {
   return client_.call(request, version).topics.at(0).partitions.at(0);
 }
 

@@ -30,21 +30,21 @@ inline constexpr Uuid kUnknownId{.high = 1, .low = 2};
 /// Each test gets its own topic with two partitions.
 class Topics : public ::testing::Test {
  protected:
-  using Produced = protocol::ProduceResponse::PartitionProduceResponse;
-  using Fetched = protocol::FetchResponse::PartitionData;
-  using Listed = protocol::ListOffsetsResponse::ListOffsetsPartitionResponse;
+  using ProduceResult = protocol::ProduceResponse::PartitionProduceResponse;
+  using FetchResult = protocol::FetchResponse::PartitionData;
+  using ListOffsetsResult = protocol::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
   Topics();
   ~Topics() override { deleteTopic(client_, topic_); }
 
   protocol::ProduceRequest produceRequest(const Buffer& records, std::int32_t partition = 0) const;
-  Produced produce(const protocol::ProduceRequest& request, std::int16_t version = 12);
+  ProduceResult produce(const protocol::ProduceRequest& request, std::int16_t version = 12);
   /// Appends one plain record to partition 0.
   void append(std::int64_t timestamp = nowMillis());
   protocol::FetchRequest fetchRequest(std::int64_t offset, std::int8_t isolation = kReadUncommitted) const;
-  Fetched fetch(const protocol::FetchRequest& request, std::int16_t version = 12);
+  FetchResult fetch(const protocol::FetchRequest& request, std::int16_t version = 12);
   protocol::ListOffsetsRequest listRequest(std::int64_t timestamp, std::int8_t isolation = kReadUncommitted) const;
-  Listed listOffset(const protocol::ListOffsetsRequest& request, std::int16_t version = 9);
+  ListOffsetsResult listOffset(const protocol::ListOffsetsRequest& request, std::int16_t version = 9);
   protocol::DeleteRecordsResponse::DeleteRecordsPartitionResult deleteBefore(std::int64_t offset,
                                                                              std::int16_t version = 2);
   protocol::MetadataResponse::MetadataResponseTopic metadataOf(const std::string& topic);

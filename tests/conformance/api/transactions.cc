@@ -6,7 +6,7 @@
 
 namespace klamm::conformance {
 
-Identity Transactions::newProducer(std::int32_t timeoutMs) {
+ProducerIdentity Transactions::newProducer(std::int32_t timeoutMs) {
   const std::string name = uniqueName("conformance");
   protocol::FindCoordinatorRequest find;
   find.keyType = 1;
@@ -24,7 +24,7 @@ Identity Transactions::newProducer(std::int32_t timeoutMs) {
   return {name, response.producerId, response.producerEpoch};
 }
 
-protocol::InitProducerIdResponse Transactions::init(const Identity& producer, std::int16_t version,
+protocol::InitProducerIdResponse Transactions::init(const ProducerIdentity& producer, std::int16_t version,
                                                     std::int32_t timeoutMs) {
   protocol::InitProducerIdRequest request;
   request.transactionalId = producer.name;
@@ -34,8 +34,9 @@ protocol::InitProducerIdResponse Transactions::init(const Identity& producer, st
   return client_.call(request, version);
 }
 
-std::vector<ErrorCode> Transactions::addPartitions(const Identity& producer, std::vector<std::int32_t> partitions,
-                                                   std::int16_t version, bool verifyOnly) {
+std::vector<ErrorCode> Transactions::addPartitions(const ProducerIdentity& producer,
+                                                   std::vector<std::int32_t> partitions, std::int16_t version,
+                                                   bool verifyOnly) {
   protocol::AddPartitionsToTxnRequest request;
   protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTopic topic;
   topic.name = topic_;
@@ -63,11 +64,11 @@ std::vector<ErrorCode> Transactions::addPartitions(const Identity& producer, std
   return errors;
 }
 
-ErrorCode Transactions::addPartition(const Identity& producer, std::int16_t version) {
+ErrorCode Transactions::addPartition(const ProducerIdentity& producer, std::int16_t version) {
   return addPartitions(producer, {0}, version).at(0);
 }
 
-ErrorCode Transactions::addOffsets(const Identity& producer, std::int16_t version) {
+ErrorCode Transactions::addOffsets(const ProducerIdentity& producer, std::int16_t version) {
   protocol::AddOffsetsToTxnRequest request;
   request.transactionalId = producer.name;
   request.producerId = producer.id;
@@ -76,18 +77,18 @@ ErrorCode Transactions::addOffsets(const Identity& producer, std::int16_t versio
   return client_.call(request, version).errorCode;
 }
 
-protocol::ProduceRequest Transactions::writeRequest(const Identity& producer, std::int32_t sequence) const {
+protocol::ProduceRequest Transactions::writeRequest(const ProducerIdentity& producer, std::int32_t sequence) const {
   auto request = produceRequest(batch(
       {.producerId = producer.id, .producerEpoch = producer.epoch, .baseSequence = sequence, .transactional = true}));
   request.transactionalId = producer.name;
   return request;
 }
 
-ErrorCode Transactions::write(const Identity& producer, std::int32_t sequence, std::int16_t version) {
+ErrorCode Transactions::write(const ProducerIdentity& producer, std::int32_t sequence, std::int16_t version) {
   return produce(writeRequest(producer, sequence), version).errorCode;
 }
 
-protocol::EndTxnResponse Transactions::endTxn(const Identity& producer, bool commit, std::int16_t version) {
+protocol::EndTxnResponse Transactions::endTxn(const ProducerIdentity& producer, bool commit, std::int16_t version) {
   protocol::EndTxnRequest request;
   request.transactionalId = producer.name;
   request.producerId = producer.id;
@@ -96,14 +97,15 @@ protocol::EndTxnResponse Transactions::endTxn(const Identity& producer, bool com
   return client_.call(request, version);
 }
 
-void Transactions::finish(Identity& producer, bool commit, std::int16_t version) {
+void Transactions::finish(ProducerIdentity& producer, bool commit, std::int16_t version) {
   const auto response = endTxn(producer, commit, version);
   ASSERT_EQ(response.errorCode, ErrorCode::None);
   if (version >= kEndTxnV2) producer = {producer.name, response.producerId, response.producerEpoch};
   awaitState(producer, commit ? "CompleteCommit" : "CompleteAbort");
 }
 
-protocol::TxnOffsetCommitRequest Transactions::offsetRequest(const Identity& producer, std::int64_t offset) const {
+protocol::TxnOffsetCommitRequest Transactions::offsetRequest(const ProducerIdentity& producer,
+                                                             std::int64_t offset) const {
   protocol::TxnOffsetCommitRequest request;
   request.transactionalId = producer.name;
   request.groupId = group_;
@@ -130,13 +132,13 @@ protocol::OffsetFetchResponse::OffsetFetchResponsePartition Transactions::fetchO
   return client_.call(request, 7).topics.at(0).partitions.at(0);
 }
 
-Transactions::Described Transactions::describeTransaction(const std::string& name) {
+Transactions::TransactionState Transactions::describeTransaction(const std::string& name) {
   protocol::DescribeTransactionsRequest request;
   request.transactionalIds = {name};
   return client_.call(request, 0).transactionStates.at(0);
 }
 
-void Transactions::awaitState(const Identity& producer, const std::string& expected) {
+void Transactions::awaitState(const ProducerIdentity& producer, const std::string& expected) {
   std::string actual;
   EXPECT_TRUE(eventually([&] {
     actual = describeTransaction(producer.name).transactionState;

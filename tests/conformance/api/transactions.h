@@ -27,50 +27,50 @@ inline constexpr bool kCommit = true;
 inline constexpr bool kAbort = false;
 
 /// A producer id and epoch, and the transactional id that they belong to.
-struct Identity {
+struct ProducerIdentity {
   std::string name = {};
   std::int64_t id = -1;
   std::int16_t epoch = -1;
 
-  [[nodiscard]] Identity withEpoch(int other) const { return {name, id, static_cast<std::int16_t>(other)}; }
-  [[nodiscard]] Identity withWrongId() const { return {name, id + 1'000'000, epoch}; }
-  [[nodiscard]] Identity withName(std::string other) const { return {std::move(other), id, epoch}; }
+  [[nodiscard]] ProducerIdentity withEpoch(int other) const { return {name, id, static_cast<std::int16_t>(other)}; }
+  [[nodiscard]] ProducerIdentity withWrongId() const { return {name, id + 1'000'000, epoch}; }
+  [[nodiscard]] ProducerIdentity withName(std::string other) const { return {std::move(other), id, epoch}; }
 };
 
 /// Each test starts with an initialized producer at epoch 0.
 class Transactions : public Groups {
  protected:
-  using Described = protocol::DescribeTransactionsResponse::TransactionState;
+  using TransactionState = protocol::DescribeTransactionsResponse::TransactionState;
 
-  Identity newProducer(std::int32_t timeoutMs = 60'000);
+  ProducerIdentity newProducer(std::int32_t timeoutMs = 60'000);
   /// Sends InitProducerId. An identity with only a name stands for a new instance of the producer.
-  protocol::InitProducerIdResponse init(const Identity& producer, std::int16_t version = 5,
+  protocol::InitProducerIdResponse init(const ProducerIdentity& producer, std::int16_t version = 5,
                                         std::int32_t timeoutMs = 60'000);
   /// Returns the error of each partition, ordered by partition.
-  std::vector<ErrorCode> addPartitions(const Identity& producer, std::vector<std::int32_t> partitions,
+  std::vector<ErrorCode> addPartitions(const ProducerIdentity& producer, std::vector<std::int32_t> partitions,
                                        std::int16_t version = 3, bool verifyOnly = false);
-  ErrorCode addPartition(const Identity& producer, std::int16_t version = 3);
-  ErrorCode addOffsets(const Identity& producer, std::int16_t version = 4);
-  protocol::ProduceRequest writeRequest(const Identity& producer, std::int32_t sequence) const;
+  ErrorCode addPartition(const ProducerIdentity& producer, std::int16_t version = 3);
+  ErrorCode addOffsets(const ProducerIdentity& producer, std::int16_t version = 4);
+  protocol::ProduceRequest writeRequest(const ProducerIdentity& producer, std::int32_t sequence) const;
   /// Writes one transactional record to partition 0.
-  ErrorCode write(const Identity& producer, std::int32_t sequence = 0, std::int16_t version = kProduceV2);
-  protocol::EndTxnResponse endTxn(const Identity& producer, bool commit, std::int16_t version = kEndTxnV2);
+  ErrorCode write(const ProducerIdentity& producer, std::int32_t sequence = 0, std::int16_t version = kProduceV2);
+  protocol::EndTxnResponse endTxn(const ProducerIdentity& producer, bool commit, std::int16_t version = kEndTxnV2);
   /// Ends the transaction, waits for its markers and updates the producer's epoch.
-  void finish(Identity& producer, bool commit, std::int16_t version = kEndTxnV2);
-  protocol::TxnOffsetCommitRequest offsetRequest(const Identity& producer, std::int64_t offset) const;
+  void finish(ProducerIdentity& producer, bool commit, std::int16_t version = kEndTxnV2);
+  protocol::TxnOffsetCommitRequest offsetRequest(const ProducerIdentity& producer, std::int64_t offset) const;
   ErrorCode sendOffset(const protocol::TxnOffsetCommitRequest& request, std::int16_t version = 5);
   protocol::OffsetFetchResponse::OffsetFetchResponsePartition fetchOffset(bool requireStable);
 
-  Described describeTransaction(const std::string& name);
+  TransactionState describeTransaction(const std::string& name);
   std::string state() { return describeTransaction(producer_.name).transactionState; }
-  void awaitState(const Identity& producer, const std::string& expected);
+  void awaitState(const ProducerIdentity& producer, const std::string& expected);
   protocol::DescribeProducersResponse::PartitionResponse describeProducers(const std::string& topic,
                                                                            std::int32_t partition = 0);
   /// Summarizes partition 0 as the type and producer epoch of each batch: "data@0 COMMIT@1".
   std::string log();
   std::int64_t lastStableOffset() { return listOffset(listRequest(-1, kReadCommitted)).offset; }
 
-  Identity producer_ = newProducer();
+  ProducerIdentity producer_ = newProducer();
 };
 
 }  // namespace klamm::conformance

@@ -25,7 +25,7 @@ class Sequence {
 
   void open(TimePoint now, std::int32_t size) { known_.push_back({.id = fetch({}, now, size), .epoch = 1}); }
   void fetch(TimePoint now, std::size_t number, std::int32_t size) {
-    Known& known = known_.at(number);
+    KnownSession& known = known_.at(number);
     (void)fetch(known, now, size);
     ++known.epoch;
   }
@@ -48,13 +48,13 @@ class Sequence {
   }
 
  private:
-  struct Known {
+  struct KnownSession {
     std::int32_t id = 0;
     std::int32_t epoch = 0;
   };
 
   /// Requests partitions 0 to size - 1 and forgets the others.
-  std::int32_t fetch(const Known& known, TimePoint now, std::int32_t size) {
+  std::int32_t fetch(const KnownSession& known, TimePoint now, std::int32_t size) {
     constexpr std::int32_t kMax = 15;  // maximum partitions per session in EvictionRows.java
     protocol::FetchRequest request;
     request.sessionId = known.id;
@@ -70,7 +70,7 @@ class Sequence {
 
   std::unique_ptr<Random> random_ = seededRandom(1);
   FetchSessions sessions_;
-  std::vector<Known> known_;
+  std::vector<KnownSession> known_;
 };
 
 /// Runs one line. Returns the sessions that our cache then holds.

@@ -123,8 +123,8 @@ std::string storedDifference(const Pair& pair, const MessageInfo& info, const An
     return ours && *ours == pair.front ? "" : "is stored differently from " + toHex(pair.front);
   }
   const std::int16_t prefix = info.kind == MessageKind::CoordinatorKey ? info.key : pair.version;
-  const auto said = storedPrefix(pair.front);
-  if (!said || *said != prefix) return "says another type or version as stored: " + toHex(pair.front);
+  const auto storedAs = storedPrefix(pair.front);
+  if (!storedAs || *storedAs != prefix) return "says another type or version as stored: " + toHex(pair.front);
   const auto ours = encodeStored(body.get(), prefix, pair.version);
   return ours && *ours == pair.front ? "" : "is stored differently from " + toHex(pair.front);
 }
@@ -173,7 +173,7 @@ std::string differenceOf(const Pair& pair, const MessageInfo& info) {
 }
 
 void Completeness::sawApi(const std::vector<std::string>& columns) {
-  Declared& api = apis_[std::stoi(columns.at(1))];
+  Declaration& api = apis_[std::stoi(columns.at(1))];
   api.name = columns.at(2);
   api.facts = fmt::format("versions {}-{}, unstable {}, request headers {}, response headers {}", columns.at(3),
                           columns.at(4), columns.at(5), columns.at(6), columns.at(7));

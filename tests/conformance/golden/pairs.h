@@ -47,14 +47,14 @@ class Completeness {
   [[nodiscard]] std::vector<std::string> faults() const;
 
  private:
-  struct Declared {
+  struct Declaration {
     std::string name;
     std::string facts;
   };
   void needPairs(const std::string& javaClass, protocol::Versions versions, std::vector<std::string>& faults) const;
 
   int seeds_;
-  std::map<int, Declared> apis_;
+  std::map<int, Declaration> apis_;
   std::map<std::string, protocol::Versions> classes_;
   std::map<std::pair<std::string, std::int16_t>, std::set<int>> seen_;
 };

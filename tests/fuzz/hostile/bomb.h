@@ -6,17 +6,17 @@
 namespace klamm::hostile {
 
 /// What the elements of the long array look like.
-enum class Filling {
+enum class ElementSize {
   Least,  ///< the smallest encoding: empty strings, empty or null lists
   Plain,  ///< realistic: eight-letter strings, one element in every list
 };
 
 /// Fills a new message so that its `target`-th array, in traversal order, has `length` elements. Each enclosing list
 /// has one. Threading: one thread.
-class Bomb final : public protocol::test::Filler {
+class LongArrayFiller final : public protocol::test::Filler {
  public:
-  Bomb(std::int16_t version, std::size_t target, std::size_t length, Filling filling)
-      : Filler(version), target_(target), length_(length), filling_(filling) {}
+  LongArrayFiller(std::int16_t version, std::size_t target, std::size_t length, ElementSize elementSize)
+      : Filler(version), target_(target), length_(length), elementSize_(elementSize) {}
 
   /// False if the version has too few arrays.
   [[nodiscard]] bool found() const noexcept { return found_; }
@@ -30,7 +30,7 @@ class Bomb final : public protocol::test::Filler {
   }
   void nullableText(const protocol::Field& f, std::optional<std::string>& value) override {
     if (!carried(f)) return;
-    if (filling_ == Filling::Least && inside_ && isNullable(f))
+    if (elementSize_ == ElementSize::Least && inside_ && isNullable(f))
       value.reset();
     else
       value = shortText();
@@ -46,7 +46,7 @@ class Bomb final : public protocol::test::Filler {
     if (!carried(f)) return Presence::Absent;
     const bool isTarget = !inside_ && seen_ == target_;
     if (!inside_) ++seen_;
-    if (inside_ && filling_ == Filling::Least) return Presence::Present;
+    if (inside_ && elementSize_ == ElementSize::Least) return Presence::Present;
     if (isTarget) {
       inside_ = true;
       found_ = true;
@@ -59,11 +59,11 @@ class Bomb final : public protocol::test::Filler {
   }
 
  private:
-  [[nodiscard]] std::string shortText() const { return filling_ == Filling::Plain ? "abcdefgh" : ""; }
+  [[nodiscard]] std::string shortText() const { return elementSize_ == ElementSize::Plain ? "abcdefgh" : ""; }
 
   std::size_t target_;
   std::size_t length_;
-  Filling filling_;
+  ElementSize elementSize_;
   std::size_t seen_ = 0;
   bool inside_ = false;
   bool found_ = false;

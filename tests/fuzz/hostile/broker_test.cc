@@ -93,7 +93,7 @@ class HostileClients : public testing::Test {
     const Buffer frame = socket.receive(kTestTimeout).frame;
     const auto body = decode<ApiVersionsResponse>(parseResponse(frame, ApiKey::ApiVersions, 4)->body, 4);
     std::vector<const ApiInfo*> apis;
-    for (const auto& one : body->apiKeys) apis.push_back(findApi(one.apiKey));
+    for (const auto& served : body->apiKeys) apis.push_back(findApi(served.apiKey));
     EXPECT_GT(apis.size(), 30U);
     return apis;
   }
@@ -145,7 +145,7 @@ TEST_F(HostileClients, AreClosedForEveryWrongLength) {
       const ConstMessage filled = std::as_const(message).get();
       const std::vector<Length> lengths = lengthsOf(filled, version);
       for (std::size_t i = 0; i < lengths.size(); ++i) {
-        for (const Claim& claim : liesAbout(lengths[i], i)) {
+        for (const ClaimedLength& claim : liesAbout(lengths[i], i)) {
           const Buffer frame = requestOf(*api, version, encodeWith(filled, version, {.claim = claim}));
           const MemoryWatch watch;
           const auto start = std::chrono::steady_clock::now();
@@ -179,7 +179,7 @@ TEST_F(HostileClients, AreClosedForAMalformedHeader) {
     const auto lengths = lengthsOf(std::as_const(header).get(), headerVersion);
     ASSERT_FALSE(lengths.empty());
     for (std::size_t i = 0; i < lengths.size(); ++i) {
-      for (const Claim& claim : liesAbout(lengths[i], i)) {
+      for (const ClaimedLength& claim : liesAbout(lengths[i], i)) {
         const auto bytes = encodeWith(std::as_const(header).get(), headerVersion, {.claim = claim});
         EXPECT_EQ(sendAlone(withLength(bytes)).end, Socket::End::Closed)
             << lengths[i].path << " as " << claim.toString();

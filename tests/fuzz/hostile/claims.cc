@@ -133,9 +133,9 @@ class LyingEncoder final : public ConstVisitor {
     tagPass_ = true;
     if (value.ops->readTagged != nullptr) value.ops->readTagged(value.object, *this);
     tagPass_ = false;
-    for (const UnknownTaggedField& one : unknown) {
-      varint(one.tag);
-      sized(kTags, [&] { raw(one.data); });
+    for (const UnknownTaggedField& tagged : unknown) {
+      varint(tagged.tag);
+      sized(kTags, [&] { raw(tagged.data); });
     }
     const std::vector<std::byte> section(out_.begin() + static_cast<std::ptrdiff_t>(start), out_.end());
     out_.resize(start);
@@ -206,7 +206,7 @@ class LyingEncoder final : public ConstVisitor {
   void raw(BytesView view) { out_.insert(out_.end(), view.begin(), view.end()); }
 
   const Changes& changes_;
-  const std::optional<Claim>& claim_;
+  const std::optional<ClaimedLength>& claim_;
   std::int16_t version_;
   bool flexible_;
   bool tagPass_ = false;
@@ -242,11 +242,11 @@ std::int64_t limitedTo(NumberKind kind, std::int64_t value) noexcept {
   return std::clamp(value, isUnsigned ? 0 : -highest - 1, highest);
 }
 
-std::vector<Claim> liesAbout(const Length& length, std::size_t index) {
+std::vector<ClaimedLength> liesAbout(const Length& length, std::size_t index) {
   const std::int64_t beyond = static_cast<std::int64_t>(length.behind) + 1;
   const bool ofTags = length.kind == LengthKind::TagCount || length.kind == LengthKind::TagSize;
   const bool isShort = length.kind == LengthKind::Text && !length.compact;
-  std::vector<Claim> lies;
+  std::vector<ClaimedLength> lies;
   if (!length.nullable && !ofTags) lies.push_back({index, -1});
   if (!length.compact) lies.push_back({index, -2});
   if (!length.compact)

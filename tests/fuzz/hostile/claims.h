@@ -23,7 +23,7 @@ struct Length {
 };
 
 /// A replacement for one length. For a compact length, it may be a six-byte varint.
-struct Claim {
+struct ClaimedLength {
   std::size_t length = 0;  ///< index into lengthsOf()
   std::int64_t value = 0;  ///< -1 is null
   bool endlessVarint = false;
@@ -38,7 +38,7 @@ struct NumberChange {
 
 /// The changes to apply while encoding a message.
 struct Changes {
-  std::optional<Claim> claim = {};
+  std::optional<ClaimedLength> claim = {};
   std::optional<NumberChange> number = {};
   std::optional<std::pair<std::int64_t, std::int64_t>> port = {};  ///< old and new value for every port field
 };
@@ -51,7 +51,7 @@ struct Changes {
 [[nodiscard]] std::int64_t limitedTo(protocol::NumberKind kind, std::int64_t value) noexcept;
 /// Returns the values that a decoder must reject for this length: an illegal null, values below null, the maximum, and
 /// one more than the remaining bytes.
-[[nodiscard]] std::vector<Claim> liesAbout(const Length& length, std::size_t index);
+[[nodiscard]] std::vector<ClaimedLength> liesAbout(const Length& length, std::size_t index);
 /// Encodes the message with these changes. The sizes of enclosing tagged fields stay correct, so that a reader reaches
 /// the false length.
 [[nodiscard]] std::vector<std::byte> encodeWith(protocol::ConstMessage message, std::int16_t version,

@@ -205,22 +205,22 @@ class Watchdog {
   Watchdog(const Watchdog&) = delete;
   Watchdog& operator=(const Watchdog&) = delete;
 
-  void starts(const Case& one, Clock::duration limit) {
+  void starts(const Case& testCase, Clock::duration limit) {
     const std::lock_guard lock(mutex_);
-    deadlines_[&one] = Clock::now() + limit;
+    deadlines_[&testCase] = Clock::now() + limit;
   }
-  void ends(const Case& one) {
+  void ends(const Case& testCase) {
     const std::lock_guard lock(mutex_);
-    deadlines_.erase(&one);
+    deadlines_.erase(&testCase);
   }
 
  private:
   void run() {
     std::unique_lock lock(mutex_);
     while (!wake_.wait_for(lock, 100ms, [this] { return ended_; })) {
-      for (const auto& [one, deadline] : deadlines_) {
+      for (const auto& [testCase, deadline] : deadlines_) {
         if (Clock::now() < deadline) continue;
-        std::cerr << "HANGS: " << one->name << " (" << one->step->name << ")\n";
+        std::cerr << "HANGS: " << testCase->name << " (" << testCase->step->name << ")\n";
         std::_Exit(1);
       }
     }
@@ -289,7 +289,7 @@ class HostileBroker : public testing::Test {
         if (response.api->key == ApiKey::ApiVersions) {
           const auto body = decode<ApiVersionsResponse>(response.body, response.version);
           const std::lock_guard lock(mutex);
-          for (const auto& one : body->apiKeys) forged.erase(static_cast<ApiKey>(one.apiKey));
+          for (const auto& served : body->apiKeys) forged.erase(static_cast<ApiKey>(served.apiKey));
         }
         return response.client->send(response.frame());
       });
@@ -337,8 +337,8 @@ class HostileBroker : public testing::Test {
                   .numbers = numbersOf(honest, response.version)};
     const std::lock_guard lock(mutex);
     Sample& best = samples[response.api->key];
-    const auto richness = [](const Sample& one) {
-      return firstOfEach(pathsOf(one.lengths)).size() + firstOfEach(one.numbers).size();
+    const auto richness = [](const Sample& candidate) {
+      return firstOfEach(pathsOf(candidate.lengths)).size() + firstOfEach(candidate.numbers).size();
     };
     if (best.api == nullptr || richness(sample) > richness(best)) best = std::move(sample);
   }
@@ -462,35 +462,35 @@ class HostileBroker : public testing::Test {
     return cases;
   }
 
-  static Outcome outcomeOf(const Case& one, int timeoutFactor) {
+  static Outcome outcomeOf(const Case& testCase, int timeoutFactor) {
     std::atomic<int> tampered = 0;
-    Proxy proxy(broker->port(), forged.contains(one.api) ? forged : std::set<ApiKey>(),
+    Proxy proxy(broker->port(), forged.contains(testCase.api) ? forged : std::set<ApiKey>(),
                 [&](const ProxiedResponse& response) {
-                  if (response.api->key != one.api) return response.client->send(response.frame());
+                  if (response.api->key != testCase.api) return response.client->send(response.frame());
                   ++tampered;
-                  return one.tamper(response);
+                  return testCase.tamper(response);
                 });
     Outcome outcome;
     std::string& wrong = outcome.wrong;
     const auto start = Clock::now();
     try {
-      one.step->run({.bootstrap = proxy.bootstrap(),
-                     .direct = broker->bootstrapServers(),
-                     .fresh = freshName(),
-                     .timeoutFactor = timeoutFactor});
+      testCase.step->run({.bootstrap = proxy.bootstrap(),
+                          .direct = broker->bootstrapServers(),
+                          .fresh = freshName(),
+                          .timeoutFactor = timeoutFactor});
       outcome.succeeded = true;
-      if (one.mustFail) wrong = "succeeded although every response was corrupt";
+      if (testCase.mustFail) wrong = "succeeded although every response was corrupt";
     } catch (const KafkaException& error) {
-      if (one.mustSucceed) wrong = error.what();
-      if (one.mustBeNamed && std::string(error.what()).find("Response v") == std::string::npos)
+      if (testCase.mustSucceed) wrong = error.what();
+      if (testCase.mustBeNamed && std::string(error.what()).find("Response v") == std::string::npos)
         wrong = std::string("the error does not name the response: ") + error.what();
-      if (isEnvSet("KLAMM_HOSTILE_TRACE")) std::cerr << one.name + " -> " + error.what() + "\n";
+      if (isEnvSet("KLAMM_HOSTILE_TRACE")) std::cerr << testCase.name + " -> " + error.what() + "\n";
     } catch (const std::exception& error) {
       wrong = std::string("threw something other than KafkaException: ") + error.what();
     }
     const auto took = Clock::now() - start;
     const double seconds = std::chrono::duration<double>(took).count();
-    if (took > limitOf(one, timeoutFactor)) wrong = "took " + std::to_string(seconds) + " s; " + wrong;
+    if (took > limitOf(testCase, timeoutFactor)) wrong = "took " + std::to_string(seconds) + " s; " + wrong;
     if (tampered == 0) wrong = "the proxy saw no response for this API; " + wrong;
     // A connection that worked and then broke may be reopened after reconnect.backoff.ms (50 ms, minus 20 %).
     const int mayConnect = 10 + static_cast<int>(seconds / 0.04);
@@ -499,15 +499,15 @@ class HostileBroker : public testing::Test {
     return outcome;
   }
 
-  static Clock::duration limitOf(const Case& one, int timeoutFactor) {
-    return timeoutFactor * one.step->limit + kTimeoutSlack;
+  static Clock::duration limitOf(const Case& testCase, int timeoutFactor) {
+    return timeoutFactor * testCase.step->limit + kTimeoutSlack;
   }
 
-  static Outcome watched(const Case& one, int timeoutFactor, Watchdog& watchdog) {
-    if (isEnvSet("KLAMM_HOSTILE_TRACE")) std::cerr << one.name + "\n";
-    watchdog.starts(one, limitOf(one, timeoutFactor) + kHangs);
-    Outcome outcome = outcomeOf(one, timeoutFactor);
-    watchdog.ends(one);
+  static Outcome watched(const Case& testCase, int timeoutFactor, Watchdog& watchdog) {
+    if (isEnvSet("KLAMM_HOSTILE_TRACE")) std::cerr << testCase.name + "\n";
+    watchdog.starts(testCase, limitOf(testCase, timeoutFactor) + kHangs);
+    Outcome outcome = outcomeOf(testCase, timeoutFactor);
+    watchdog.ends(testCase);
     return outcome;
   }
 
@@ -529,8 +529,9 @@ class HostileBroker : public testing::Test {
   static void runAll(std::vector<Case> cases) {
     EXPECT_FALSE(cases.empty());
     if (const char* only = std::getenv("KLAMM_HOSTILE_CASES")) {
-      std::erase_if(cases,
-                    [pattern = std::regex(only)](const Case& one) { return !std::regex_search(one.name, pattern); });
+      std::erase_if(cases, [pattern = std::regex(only)](const Case& testCase) {
+        return !std::regex_search(testCase.name, pattern);
+      });
     }
     matching += cases.size();
     Watchdog watchdog;
@@ -549,7 +550,7 @@ class HostileBroker : public testing::Test {
       ADD_FAILURE() << cases[at].name << " (" << cases[at].step->name << "): " << wrong;
     }
     const auto succeeded =
-        std::count_if(outcomes.begin(), outcomes.end(), [](const Outcome& one) { return one.succeeded; });
+        std::count_if(outcomes.begin(), outcomes.end(), [](const Outcome& outcome) { return outcome.succeeded; });
     std::cout << cases.size() << " cases over " << samples.size() << " APIs, " << succeeded << " got over it, " << again
               << " tried again alone, " << problems << " problems\n";
   }

@@ -58,7 +58,7 @@ TEST(Decoder, RejectsEveryWrongLength) {
     ASSERT_EQ(exact(encodeWith(filled, version)), *honest) << "the generator's output should match the encoder's";
     const std::vector<Length> lengths = lengthsOf(filled, version);
     for (std::size_t i = 0; i < lengths.size(); ++i) {
-      for (const Claim& claim : liesAbout(lengths[i], i)) {
+      for (const ClaimedLength& claim : liesAbout(lengths[i], i)) {
         const Buffer bytes = exact(encodeWith(filled, version, {.claim = claim}));
         AnyMessage into(info);
         const MemoryWatch watch;
@@ -78,16 +78,16 @@ TEST(Decoder, RejectsEveryWrongLength) {
   std::cout << refused << " lies refused; the most memory that one took: " << worst << " bytes\n";
 }
 
-void decodeLongLists(Filling filling, std::size_t elements, bool mustPass) {
+void decodeLongLists(ElementSize elementSize, std::size_t elements, bool mustPass) {
   std::size_t lists = 0;
   std::map<bool, std::size_t> passed;
   double worst = 0;
   forEveryMessageAndVersion([&](const MessageInfo& info, std::int16_t version) {
     for (std::size_t target = 0;; ++target) {
       AnyMessage message(info);
-      Bomb bomb(version, target, elements, filling);
-      bomb.fill({message.get().object, info.ops});
-      if (!bomb.found()) break;
+      LongArrayFiller filler(version, target, elements, elementSize);
+      filler.fill({message.get().object, info.ops});
+      if (!filler.found()) break;
       const auto bytes = encodeAny(std::as_const(message).get(), version);
       ASSERT_TRUE(bytes) << bytes.error().message();
       AnyMessage into(info);
@@ -110,14 +110,14 @@ void decodeLongLists(Filling filling, std::size_t elements, bool mustPass) {
             << " times their bytes\n";
 }
 
-TEST(Decoder, BoundsTheMemoryOfListsOfTheSmallestElements) { decodeLongLists(Filling::Least, 5000, false); }
-TEST(Decoder, TakesLongListsOfOrdinaryElements) { decodeLongLists(Filling::Plain, 1000, true); }
+TEST(Decoder, BoundsTheMemoryOfListsOfTheSmallestElements) { decodeLongLists(ElementSize::Least, 5000, false); }
+TEST(Decoder, TakesLongListsOfOrdinaryElements) { decodeLongLists(ElementSize::Plain, 1000, true); }
 
 TEST(Decoder, BoundsTheMemoryOfTaggedFields) {
   std::vector<std::byte> bytes;
   ByteWriter writer(bytes);
-  for (const unsigned char one : {1, 0, 0, 0, 0, 1, 0})
-    bytes.push_back(std::byte{one});  // group, generation, member, instance
+  for (const unsigned char value : {1, 0, 0, 0, 0, 1, 0})
+    bytes.push_back(std::byte{value});  // group, generation, member, instance
   constexpr std::uint32_t kTags = 200'000;
   writer.writeVarint(kTags);
   for (std::uint32_t tag = 0; tag < kTags; ++tag) {

@@ -15,7 +15,7 @@ inline constexpr std::size_t kElements = 400;
 inline const std::string kLongName = std::string(30'000, '0') + "1";
 
 /// What a request refers to. A broker gets further with things that exist.
-struct Subjects {
+struct ExistingResources {
   std::string topic = {};
   Uuid topicId = {};
   std::int64_t producerId = 0;
@@ -23,7 +23,7 @@ struct Subjects {
   Buffer batch = {};
 };
 
-struct Shape {
+struct RequestShape {
   std::size_t list = 0;  ///< which list gets kElements, in traversal order; the others get one element
   bool repeats = false;  ///< the elements are equal
   bool isValid = false;  ///< only group ids, transactional ids and resource names are long
@@ -34,7 +34,7 @@ struct Shape {
 /// thread.
 class LongNames final : public protocol::test::Filler {
  public:
-  LongNames(std::int16_t version, const Shape& shape, const Subjects& subjects)
+  LongNames(std::int16_t version, const RequestShape& shape, const ExistingResources& subjects)
       : Filler(version), shape_(shape), subjects_(subjects) {}
 
   /// Returns the name of the long list, which is empty if the request has too few lists.
@@ -106,8 +106,8 @@ class LongNames final : public protocol::test::Filler {
     return shape_.isValid && !isStoredId(name) ? "n" : kLongName;
   }
 
-  Shape shape_;
-  const Subjects& subjects_;
+  RequestShape shape_;
+  const ExistingResources& subjects_;
   std::size_t lists_ = 0;
   std::optional<std::int64_t> element_;  ///< set inside the long list
   std::string_view enclosing_;           ///< the innermost list

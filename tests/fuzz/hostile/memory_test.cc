@@ -111,7 +111,7 @@ class RequestMemory : public testing::Test {
   }
 
   /// Returns false if the request has no list with that number.
-  bool sendShape(const ApiInfo& api, std::int16_t version, Shape shape, std::uint16_t port) {
+  bool sendShape(const ApiInfo& api, std::int16_t version, RequestShape shape, std::uint16_t port) {
     for (const std::int8_t type : {kTopicType, kBrokerType, kGroupType}) {
       shape.type = type;
       AnyMessage request(*api.request);
@@ -127,7 +127,7 @@ class RequestMemory : public testing::Test {
   }
 
   /// The short form sends the oldest and the newest version.
-  void sendEveryShape(const std::vector<Shape>& shapes) {
+  void sendEveryShape(const std::vector<RequestShape>& shapes) {
     const bool isLongForm = std::getenv("KLAMM_HOSTILE_ALL") != nullptr;
     for (const std::uint16_t port : {node_->address().port, node_->controllerAddress().port}) {
       for (const auto& served : call(ApiVersionsRequest{}, 0, port).apiKeys) {
@@ -135,7 +135,7 @@ class RequestMemory : public testing::Test {
         const Versions versions = api.stableVersions;
         for (std::int16_t version = versions.first; version <= versions.last; ++version) {
           if (!isLongForm && version != versions.first && version != versions.last) continue;
-          for (Shape shape : shapes)
+          for (RequestShape shape : shapes)
             while (sendShape(api, version, shape, port)) ++shape.list;
         }
         if (api.key == ApiKey::DeleteTopics && subjects_.topicId != Uuid()) storeNames();
@@ -216,7 +216,7 @@ class RequestMemory : public testing::Test {
 
   std::string directory_ = std::filesystem::temp_directory_path() / ("klamm-memory-" + std::to_string(::getpid()));
   std::unique_ptr<broker::Broker> node_;
-  Subjects subjects_;
+  ExistingResources subjects_;
   int sent_ = 0;
 };
 
@@ -228,7 +228,7 @@ TEST_F(RequestMemory, IsProportionalForEveryApi) {
 
 TEST_F(RequestMemory, IsProportionalForEveryApiThatIsDenied) {
   start("User:nobody");
-  sendEveryShape({Shape()});
+  sendEveryShape({RequestShape()});
 }
 
 TEST_F(RequestMemory, IsProportionalWhenStoredOffsetsShareALongGroupId) {

@@ -36,8 +36,8 @@ class Input {
  public:
   explicit Input(BytesView bytes) noexcept : rest_(bytes) {}
   [[nodiscard]] std::uint8_t byte() {
-    const BytesView one = take(1);
-    return one.empty() ? std::uint8_t{0} : std::to_integer<std::uint8_t>(one[0]);
+    const BytesView first = take(1);
+    return first.empty() ? std::uint8_t{0} : std::to_integer<std::uint8_t>(first[0]);
   }
   [[nodiscard]] std::uint16_t uint16() {
     const std::uint8_t high = byte();

@@ -19,9 +19,9 @@ void lookAhead(BytesView frame, std::int16_t version) {
   for (std::size_t available = 0; available < frame.size(); available += step)
     (void)bitByBit.scan(frame.first(available));
   demand(bitByBit.scan(frame) == progress, "preview progress depends on how the response bytes were split");
-  const auto same = [](const FetchPreview::Partition& one, const FetchPreview::Partition& other) {
-    return one.topic == other.topic && one.topicId == other.topicId && one.index == other.index &&
-           one.next == other.next;
+  const auto same = [](const FetchPreview::Partition& left, const FetchPreview::Partition& right) {
+    return left.topic == right.topic && left.topicId == right.topicId && left.index == right.index &&
+           left.next == right.next;
   };
   demand(std::equal(atOnce.partitions().begin(), atOnce.partitions().end(), bitByBit.partitions().begin(),
                     bitByBit.partitions().end(), same),

@@ -111,7 +111,7 @@ TEST_F(AdminErrorsList, DescribeConfigsReturnsValueSourceAndDocumentation) {
   const auto entries = admin().describeConfigs({resource}, {.includeDocumentation = true}).values.at(resource).get();
   const auto find = [&](const std::string& name) -> const ConfigEntry& {
     const auto found =
-        std::find_if(entries.begin(), entries.end(), [&](const ConfigEntry& one) { return one.name == name; });
+        std::find_if(entries.begin(), entries.end(), [&](const ConfigEntry& entry) { return entry.name == name; });
     EXPECT_NE(found, entries.end()) << name;
     return *found;
   };
@@ -187,11 +187,13 @@ TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {
   EXPECT_THROW(admin().alterConsumerGroupOffsets(group, {{{topic, 0}, {.offset = 1}}}).all.get(),
                UnknownMemberIdException);
   const auto listed = admin().listGroups({.groupStates = {"Stable"}, .groupTypes = {"Classic"}}).get();
-  EXPECT_TRUE(std::any_of(listed.begin(), listed.end(), [&](const GroupListing& one) {
-    return one.groupId == group && one.protocol == "consumer" && one.type == (isBefore("3.8") ? "" : "Classic");
+  EXPECT_TRUE(std::any_of(listed.begin(), listed.end(), [&](const GroupListing& listing) {
+    return listing.groupId == group && listing.protocol == "consumer" &&
+           listing.type == (isBefore("3.8") ? "" : "Classic");
   }));
   const auto empty = admin().listGroups({.groupStates = {"Empty"}}).get();
-  EXPECT_FALSE(std::any_of(empty.begin(), empty.end(), [&](const GroupListing& one) { return one.groupId == group; }));
+  EXPECT_FALSE(
+      std::any_of(empty.begin(), empty.end(), [&](const GroupListing& listing) { return listing.groupId == group; }));
 }
 
 TEST_F(AdminErrorsList, RemovesMembersThatHaveStopped) {
@@ -271,7 +273,7 @@ TEST_F(AdminErrorsList, ManyConcurrentCallsAllComplete) {
     names.push_back(uniqueName("many"));
     made.push_back(admin().createTopics({newTopic(names.back(), 1)}));
   }
-  for (auto& one : made) one.all.get();
+  for (auto& result : made) result.all.get();
   for (const std::string& name : names) awaitLeaders(name, 1);
   admin().deleteTopics(names).all.get();
 }

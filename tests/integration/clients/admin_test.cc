@@ -174,8 +174,9 @@ TEST_F(AdminList, StoresListsAndDeletesOffsetsOfAGroup) {
   EXPECT_EQ(some, (OffsetMap{{{name, 1}, {.offset = 9}}}));
   if (isRefusedBefore("2.6", [&] { admin().listConsumerGroups({.groupStates = {"empty"}}).get(); })) return;
   const auto groups = admin().listConsumerGroups({.groupStates = {"empty"}}).get();
-  EXPECT_TRUE(std::any_of(groups.begin(), groups.end(),
-                          [&](const GroupListing& one) { return one.groupId == group && one.state == "Empty"; }));
+  EXPECT_TRUE(std::any_of(groups.begin(), groups.end(), [&](const GroupListing& listing) {
+    return listing.groupId == group && listing.state == "Empty";
+  }));
   const auto description = admin().describeConsumerGroups({group}).values.at(group).get();
   EXPECT_EQ(description.state, "Empty");
   EXPECT_TRUE(description.isSimpleConsumerGroup);

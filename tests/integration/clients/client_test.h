@@ -111,7 +111,7 @@ class ClientTest : public ::testing::Test {
         const auto described = client.describeTopics({topic}).values.at(topic).get();
         return described.partitions.size() == static_cast<std::size_t>(partitions) &&
                std::all_of(described.partitions.begin(), described.partitions.end(),
-                           [](const auto& one) { return one.leader.has_value(); });
+                           [](const auto& info) { return info.leader.has_value(); });
       } catch (const UnknownTopicOrPartitionException&) {
         return false;  // not every broker knows the topic yet
       }
@@ -130,7 +130,7 @@ class ClientTest : public ::testing::Test {
                                     .value = std::to_string(i)}));
     }
     producer.flush();
-    for (auto& one : sent) one.get();
+    for (auto& future : sent) future.get();
   }
   /// Polls until the condition holds. Fails the test after kTestTimeout.
   static void eventually(const std::string& what, const std::function<bool()>& holds) {

@@ -77,7 +77,7 @@ TEST_F(ConsumerList, AnotherThreadReadsTheMetricsOfAllClientsUntilTheyHaveClosed
   const auto sumOfAll = [&](std::string_view group, std::string_view name) {
     double result = 0;
     for (const Metrics& metrics : {consumer.metrics(), producer.metrics(), admin().metrics()}) {
-      for (const Metric& one : metrics) result += one.group == group && one.name == name ? one.value : 0;
+      for (const Metric& metric : metrics) result += metric.group == group && metric.name == name ? metric.value : 0;
     }
     return result;
   };
@@ -117,8 +117,8 @@ TEST_F(ConsumerList, TwoMembersShareATopicAndOneTakesOverWhenTheOtherLeaves) {
   };
   EXPECT_TRUE(pollBoth([&] { return first.assignment().size() == 2 && second.assignment().size() == 2; }));
   std::set<TopicPartition> all;
-  for (const auto* one : {&first, &second}) {
-    for (const TopicPartition& partition : one->assignment()) all.insert(partition);
+  for (const auto* member : {&first, &second}) {
+    for (const TopicPartition& partition : member->assignment()) all.insert(partition);
   }
   EXPECT_EQ(all.size(), static_cast<std::size_t>(kPartitions));
   second.close(5s);

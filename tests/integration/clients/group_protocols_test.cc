@@ -10,8 +10,8 @@ namespace {
 using ::testing::ElementsAre;
 
 /// A consumer that records its listener's calls, such as "revoked 2". Threading: one thread.
-struct Recorded {
-  Recorded(const Config& config, const std::string& topic) : consumer(config) {
+struct RecordingConsumer {
+  RecordingConsumer(const Config& config, const std::string& topic) : consumer(config) {
     const auto note = [this](const char* what) {
       return [this, what](const TopicPartitions& partitions) {
         if (!partitions.empty()) events.push_back(what + std::to_string(partitions.size()));
@@ -38,16 +38,17 @@ class GroupProtocols : public ClientTest {
   Config modern() { return reading(group_, {{"group.protocol", "consumer"}}); }
 
   /// Polls all members until they have these numbers of partitions, and checks that none has two owners meanwhile.
-  static void settle(const std::vector<Recorded*>& members, const std::vector<std::size_t>& counts) {
+  static void awaitAssignments(const std::vector<RecordingConsumer*>& members, const std::vector<std::size_t>& counts) {
     eventually("the group settles", [&] {
       std::set<TopicPartition> owned;
       std::vector<std::size_t> found;
-      for (Recorded* member : members) {
+      for (RecordingConsumer* member : members) {
         for (const auto& record : member->consumer.poll(10ms)) member->values.push_back(*record.value);
       }
-      for (Recorded* member : members) {
+      for (RecordingConsumer* member : members) {
         const TopicPartitions partitions = member->consumer.assignment();
-        for (const TopicPartition& one : partitions) EXPECT_TRUE(owned.insert(one).second) << one.toString();
+        for (const TopicPartition& partition : partitions)
+          EXPECT_TRUE(owned.insert(partition).second) << partition.toString();
         found.push_back(partitions.size());
       }
       return found == counts;
@@ -58,17 +59,17 @@ class GroupProtocols : public ClientTest {
     const std::string topic = makeTopic("moves", 4);
     for (int partition = 0; partition < 4; ++partition) fill(topic, 5, partition);
     config.set("enable.auto.commit", "true").set("auto.commit.interval.ms", "3600000");
-    Recorded first(config, topic);
+    RecordingConsumer first(config, topic);
     eventually("the first member reads everything", [&] {
-      settle({&first}, {4});
+      awaitAssignments({&first}, {4});
       return first.values.size() == 20;
     });
-    Recorded second(config, topic);
-    settle({&first, &second}, {2, 2});
-    for (const TopicPartition& one : second.consumer.assignment())
-      EXPECT_EQ(second.consumer.position(one), 5) << "the first member should have committed before it let go";
+    RecordingConsumer second(config, topic);
+    awaitAssignments({&first, &second}, {2, 2});
+    for (const TopicPartition& partition : second.consumer.assignment())
+      EXPECT_EQ(second.consumer.position(partition), 5) << "the first member should have committed before it let go";
     second.consumer.close();
-    settle({&first}, {4});
+    awaitAssignments({&first}, {4});
     EXPECT_THAT(first.events, ElementsAre("assigned 4", "revoked 2", "assigned 2"));
     EXPECT_EQ(first.values.size() + second.values.size(), 20U);
   }
@@ -88,35 +89,35 @@ TEST_F(GroupProtocols, AGroupMovesFromEagerToCooperativeToConsumerAndBack) {
   const auto withStrategy = [&](const char* names) {
     return cooperative().set("partition.assignment.strategy", names);
   };
-  std::deque<Recorded> members;
+  std::deque<RecordingConsumer> members;
   for (int i = 0; i < 2; ++i) members.emplace_back(withStrategy("range"), topic);
   for (const Config& next : {withStrategy("cooperative-sticky,range"), cooperative(),
                              isBefore("4.0") ? cooperative() : modern(), cooperative()}) {
     for (int i = 0; i < 2; ++i) {
-      settle({&members[0], &members[1]}, {2, 2});
+      awaitAssignments({&members[0], &members[1]}, {2, 2});
       EXPECT_THAT(members[0].events, ::testing::Not(::testing::Contains(::testing::StartsWith("lost"))));
       members.pop_front();
       members.emplace_back(next, topic);
     }
   }
-  settle({&members[0], &members[1]}, {2, 2});
+  awaitAssignments({&members[0], &members[1]}, {2, 2});
 }
 
 TEST_F(GroupProtocols, AStaticMemberKeepsItsPartitionsUntilItLeavesOnPurpose) {
   if (isBefore("4.0")) GTEST_SKIP() << "needs group.protocol=consumer";
   const std::string topic = makeTopic("static", 2);
   const Config restarting = modern().set("group.instance.id", "restarting");
-  Recorded other(modern(), topic);
-  settle({&other}, {2});
-  auto member = std::make_unique<Recorded>(restarting, topic);
-  settle({&other, member.get()}, {1, 1});
+  RecordingConsumer other(modern(), topic);
+  awaitAssignments({&other}, {2});
+  auto member = std::make_unique<RecordingConsumer>(restarting, topic);
+  awaitAssignments({&other, member.get()}, {1, 1});
   {
-    Recorded twin(restarting, topic);
-    EXPECT_THROW(settle({&twin}, {1}), UnreleasedInstanceIdException);
+    RecordingConsumer twin(restarting, topic);
+    EXPECT_THROW(awaitAssignments({&twin}, {1}), UnreleasedInstanceIdException);
   }
   member.reset();
-  member = std::make_unique<Recorded>(restarting, topic);
-  settle({&other, member.get()}, {1, 1});
+  member = std::make_unique<RecordingConsumer>(restarting, topic);
+  awaitAssignments({&other, member.get()}, {1, 1});
   EXPECT_THAT(other.events, ElementsAre("assigned 2", "revoked 1"));
   member->consumer.close({.groupMembershipOperation = GroupMembershipOperation::LeaveGroup});
   EXPECT_EQ(admin().describeConsumerGroups({group_}).values.at(group_).get().members.size(), 1U);

@@ -227,19 +227,19 @@ TEST_F(GroupsList, GroupMetadataReportsMemberIdAndGeneration) {
 }
 
 TEST_F(GroupsList, AChangedSubscriptionChangesTheAssignment) {
-  const std::string one = makeTopic("one");
-  const std::string two = makeTopic("two", 2);
-  fill(one, 1);
-  fill(two, 1, 1);
+  const std::string firstTopic = makeTopic("one");
+  const std::string secondTopic = makeTopic("two", 2);
+  fill(firstTopic, 1);
+  fill(secondTopic, 1, 1);
   TextConsumer consumer(reading(group_));
-  consumer.subscribe({one});
+  consumer.subscribe({firstTopic});
   awaitAssignment(consumer, 1);
-  consumer.subscribe({one, two});
+  consumer.subscribe({firstTopic, secondTopic});
   EXPECT_EQ(consumer.subscription().size(), 2U);
   awaitAssignment(consumer, 3);
-  consumer.subscribe({two});
+  consumer.subscribe({secondTopic});
   awaitAssignment(consumer, 2);
-  for (const TopicPartition& tp : consumer.assignment()) EXPECT_EQ(tp.topic, two);
+  for (const TopicPartition& tp : consumer.assignment()) EXPECT_EQ(tp.topic, secondTopic);
 }
 
 TEST_F(GroupsList, APatternMatchesTopicsCreatedLater) {

@@ -30,13 +30,14 @@ class Trace {
 };
 
 /// Appends its name to each value, and drops consumed values that start with "drop". One named "!" always throws.
-struct Tagger final : ProducerInterceptor<std::string, std::string>, ConsumerInterceptor<std::string, std::string> {
-  using Sent = TextProducer::Record;
-  Tagger(Trace& into, std::string tag) : trace(into), name(std::move(tag)) {}
+struct TaggingInterceptor final : ProducerInterceptor<std::string, std::string>,
+                                  ConsumerInterceptor<std::string, std::string> {
+  using SentRecord = TextProducer::Record;
+  TaggingInterceptor(Trace& into, std::string tag) : trace(into), name(std::move(tag)) {}
 
-  std::optional<Sent> onSend(const Sent& record, RecordStorage&) override {
+  std::optional<SentRecord> onSend(const SentRecord& record, RecordStorage&) override {
     note("send " + *record.value);
-    Sent changed = record;
+    SentRecord changed = record;
     *changed.value += name;
     changed.headers.add("via", "<" + name + ">");
     return changed;
@@ -67,8 +68,8 @@ struct Tagger final : ProducerInterceptor<std::string, std::string>, ConsumerInt
 };
 
 /// A serializer, deserializer and partitioner in one. Rejects values that start with "bad".
-struct Stages final : Serializer<std::string>, Deserializer<std::string>, Partitioner {
-  explicit Stages(Trace& into) : trace(into) {}
+struct TracingPlugins final : Serializer<std::string>, Deserializer<std::string>, Partitioner {
+  explicit TracingPlugins(Trace& into) : trace(into) {}
   void serialize(const SerializationContext&, const std::string& value, Bytes& out) override {
     note("serialize ", value);
     out.assign(asBytes(value).begin(), asBytes(value).end());
@@ -98,15 +99,15 @@ struct Interceptors : ClientTest {
   Trace trace;
   const std::string topic = makeTopic("intercepted", 2);
   const TopicPartition first{topic, 0};
-  const std::shared_ptr<Tagger> a = std::make_shared<Tagger>(trace, "a");
-  const std::shared_ptr<Tagger> b = std::make_shared<Tagger>(trace, "b");
-  const std::shared_ptr<Stages> stages = std::make_shared<Stages>(trace);
+  const std::shared_ptr<TaggingInterceptor> a = std::make_shared<TaggingInterceptor>(trace, "a");
+  const std::shared_ptr<TaggingInterceptor> b = std::make_shared<TaggingInterceptor>(trace, "b");
+  const std::shared_ptr<TracingPlugins> stages = std::make_shared<TracingPlugins>(trace);
 };
 
 TEST_F(Interceptors, ARecordPassesEveryStageInOrderAndExceptionsAreOnlyLogged) {
   Trace log;
   const LogSink sink = [&](LogLevel, std::string_view line) { log.add(std::string(line)); };
-  const auto broken = std::make_shared<Tagger>(trace, "!");
+  const auto broken = std::make_shared<TaggingInterceptor>(trace, "!");
   TextProducer producer(config().setLogger(sink),
                         {.valueSerializer = stages, .partitioner = stages, .interceptors = {a, broken, b}});
   const Header headers[] = {{"own", asBytes("h")}};

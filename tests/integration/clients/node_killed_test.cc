@@ -110,8 +110,9 @@ TEST_F(ClusterList, AcksAllFailsBelowMinIsrUntilTheReplicaReturns) {
   const std::string topic = makeTopic("replicas", 1, {{"min.insync.replicas", "3"}});
   kill(leaderOf(topic) % 3 + 1);
   eventually("one replica is out of sync", [&] { return inSync(topic) == 2; });
-  TextProducer hurried(config({{"delivery.timeout.ms", "3000"}, {"request.timeout.ms", "2000"}, {"linger.ms", "0"}}));
-  EXPECT_THROW(hurried.send({.topic = topic, .value = "x"}).get(), KafkaException);
+  TextProducer shortTimeoutProducer(
+      config({{"delivery.timeout.ms", "3000"}, {"request.timeout.ms", "2000"}, {"linger.ms", "0"}}));
+  EXPECT_THROW(shortTimeoutProducer.send({.topic = topic, .value = "x"}).get(), KafkaException);
   TextProducer leaderOnly(config({{"acks", "1"}, {"enable.idempotence", "false"}}));
   EXPECT_GE(leaderOnly.send({.topic = topic, .value = "acks=1 needs no other replica"}).get().offset, 0);
   TextProducer waiting(config({{"linger.ms", "0"}}));

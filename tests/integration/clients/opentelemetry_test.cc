@@ -27,7 +27,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::StartsWith;
 using Text = std::string;
-using Received = ConsumerRecord<Text, Text>;
+using ReceivedRecord = ConsumerRecord<Text, Text>;
 
 constexpr const char* kTrace = "0af7651916cd43dd8448eb211c80319c";
 constexpr const char* kParent = "b7ad6b7169203331";
@@ -36,7 +36,7 @@ Text traceparent(const Text& trace, const Text& span, const char* flags = "01") 
   return "00-" + trace + "-" + span + "-" + flags;
 }
 
-struct Ended {
+struct EndedSpan {
   Text name, trace, id, parent;
   bool hasFailed;
   opentelemetry::trace::SpanKind kind;
@@ -50,13 +50,13 @@ class OpenTelemetry : public testing::Test {
   void note(const trace_sdk::SpanData& span) {
     EXPECT_EQ(Text(span.GetDescription()), "") << "a message may quote the record";
     for (const auto& event : span.GetEvents()) EXPECT_TRUE(event.GetAttributes().empty());
-    Ended ended{Text(span.GetName()),
-                hexOf(span.GetTraceId()),
-                hexOf(span.GetSpanId()),
-                hexOf(span.GetParentSpanId()),
-                span.GetStatus() == opentelemetry::trace::StatusCode::kError,
-                span.GetSpanKind(),
-                {}};
+    EndedSpan ended{Text(span.GetName()),
+                    hexOf(span.GetTraceId()),
+                    hexOf(span.GetSpanId()),
+                    hexOf(span.GetParentSpanId()),
+                    span.GetStatus() == opentelemetry::trace::StatusCode::kError,
+                    span.GetSpanKind(),
+                    {}};
     for (const auto& [name, value] : span.GetAttributes()) {
       const Text* text = opentelemetry::nostd::get_if<Text>(&value);
       ended.attributes[name] = text != nullptr ? *text : std::to_string(opentelemetry::nostd::get<std::int64_t>(value));
@@ -65,7 +65,7 @@ class OpenTelemetry : public testing::Test {
     spans_.push_back(std::move(ended));
   }
 
-  std::vector<Ended> spans() {
+  std::vector<EndedSpan> spans() {
     const std::lock_guard lock(mutex_);
     return spans_;
   }
@@ -80,7 +80,7 @@ class OpenTelemetry : public testing::Test {
     (void)Producer<Text, Text>(broker_.clientConfig()).send({.topic = "t", .value = "v", .headers = headers}).get();
   }
 
-  Received read(std::int64_t offset, const Text& topic = "t") {
+  ReceivedRecord read(std::int64_t offset, const Text& topic = "t") {
     Consumer<Text, Text> consumer(broker_.clientConfig());
     consumer.assign({{topic, 0}});
     consumer.seek({topic, 0}, offset);
@@ -89,7 +89,7 @@ class OpenTelemetry : public testing::Test {
   }
 
   std::vector<Text> headersAt(std::int64_t offset, const Text& topic = "t") {
-    const Received record = read(offset, topic);
+    const ReceivedRecord record = read(offset, topic);
     std::vector<Text> all;
     for (const Header& header : record.headers)
       all.push_back(Text(header.key).append("=").append(header.value ? asText(*header.value) : "null"));
@@ -99,7 +99,7 @@ class OpenTelemetry : public testing::Test {
   Config member() { return broker_.clientConfig().set("group.id", "g").set("auto.offset.reset", "earliest"); }
 
   std::mutex mutex_;
-  std::vector<Ended> spans_;
+  std::vector<EndedSpan> spans_;
   otel::Options options_{.provider = SpanSink::provider([this](const auto& span) { note(span); })};
   broker::Embedded broker_ = broker::Embedded::start();
 };
@@ -151,7 +151,7 @@ TEST_F(OpenTelemetry, ARecordThatWaitsForMetadataKeepsTheContextOfItsSend) {
 
 TEST_F(OpenTelemetry, AContextPassesThroughWithoutSamplingAndWithoutAnSdk) {
   sendUntraced({{"traceparent", traceparent(kTrace, kParent, "00")}, {"tracestate", "a=b"}});
-  const Received record = read(0);
+  const ReceivedRecord record = read(0);
   for (const otel::Options& options : {options_, otel::Options{}}) {
     const auto scope = otel::process(record, options);
     (void)producer(options).send({.topic = "t"}).get();
@@ -171,11 +171,11 @@ TEST_F(OpenTelemetry, AForwardedRecordContinuesItsTrace) {
 }
 
 TEST_F(OpenTelemetry, TheApplicationsPropagatorReplacesW3c) {
-  using Global = opentelemetry::context::propagation::GlobalTextMapPropagator;
-  const auto before = Global::GetGlobalPropagator();
-  Global::SetGlobalPropagator(decltype(before)(new opentelemetry::trace::propagation::B3Propagator));
+  using GlobalPropagator = opentelemetry::context::propagation::GlobalTextMapPropagator;
+  const auto before = GlobalPropagator::GetGlobalPropagator();
+  GlobalPropagator::SetGlobalPropagator(decltype(before)(new opentelemetry::trace::propagation::B3Propagator));
   (void)producer(options_).send({.topic = "t"}).get();
-  Global::SetGlobalPropagator(before);
+  GlobalPropagator::SetGlobalPropagator(before);
   EXPECT_THAT(headersAt(0), ElementsAre(StartsWith("b3=")));
 }
 
@@ -234,7 +234,7 @@ TEST_F(OpenTelemetry, EachAttemptHasASpanWithOnlyItsErrorTypeAndTheDeadLetterKee
   broker_.awaitCommitted("g", "t", 0, 1);
 
   std::vector<Text> results;
-  for (Ended& span : spans()) {
+  for (EndedSpan& span : spans()) {
     EXPECT_EQ(span.parent, kParent);
     results.push_back(span.attributes["klamm.attempt"] + " " + span.attributes["error.type"]);
     EXPECT_TRUE(span.hasFailed);

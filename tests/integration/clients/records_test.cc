@@ -6,7 +6,7 @@ namespace klamm::test {
 namespace {
 
 /// A copy of a polled record with all its fields. Threading: value type.
-struct Seen {
+struct PolledRecord {
   std::optional<std::string> key, value;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers;
   std::int64_t offset = -1;
@@ -16,23 +16,23 @@ struct Seen {
 
 class RecordsList : public ClientTest {
  protected:
-  static std::vector<Seen> readAll(const std::string& topic, std::size_t count) {
+  static std::vector<PolledRecord> readAll(const std::string& topic, std::size_t count) {
     TextConsumer consumer(reading(""));
     consumer.assign({{topic, 0}});
-    std::vector<Seen> seen;
+    std::vector<PolledRecord> seen;
     eventually("all records are read", [&] {
       for (const auto& record : consumer.poll(100ms)) {
-        Seen one{.key = record.key,
-                 .value = record.value,
-                 .headers = {},
-                 .offset = record.offset,
-                 .timestamp = record.timestamp,
-                 .timestampType = record.timestampType};
+        PolledRecord copy{.key = record.key,
+                          .value = record.value,
+                          .headers = {},
+                          .offset = record.offset,
+                          .timestamp = record.timestamp,
+                          .timestampType = record.timestampType};
         for (const Header& header : record.headers) {
-          one.headers.emplace_back(header.key,
-                                   header.value ? std::optional(std::string(asText(*header.value))) : std::nullopt);
+          copy.headers.emplace_back(header.key,
+                                    header.value ? std::optional(std::string(asText(*header.value))) : std::nullopt);
         }
-        seen.push_back(std::move(one));
+        seen.push_back(std::move(copy));
       }
       return seen.size() >= count;
     });
@@ -65,11 +65,11 @@ TEST_P(RecordsOfEveryCodec, ArriveWithKeysValuesHeadersAndTimestamps) {
       EXPECT_EQ(at.partition, 0);
     }
   }
-  const std::vector<Seen> seen = readAll(topic, 6);
+  const std::vector<PolledRecord> seen = readAll(topic, 6);
   ASSERT_EQ(seen.size(), 6U);
   EXPECT_EQ(seen[0].key, "k");
   EXPECT_EQ(seen[0].value, "v");
-  const decltype(Seen::headers) expected = {
+  const decltype(PolledRecord::headers) expected = {
       {"trace", "id-1"}, {"", std::nullopt}, {"trace", ""}, {"n\xC3\xA4me", "\xC3\xBC"}};
   EXPECT_EQ(seen[0].headers, expected);
   EXPECT_EQ(seen[0].timestamp, firstTimestamp());
@@ -177,7 +177,7 @@ TEST_F(RecordsList, ReadsEveryRecordFromManyPartitions) {
   for (int i = 0; i < 2000; ++i)
     sent.push_back(producer.send({.topic = topic, .partition = i % kPartitions, .value = std::to_string(i)}));
   producer.flush();
-  for (auto& one : sent) (void)one.get();
+  for (auto& future : sent) (void)future.get();
   TextConsumer consumer(reading(""));
   TopicPartitions all;
   for (int p = 0; p < kPartitions; ++p) all.push_back({topic, p});

@@ -54,7 +54,7 @@ TEST_F(Serializers, ACodecServesBothClientsAndAddsHeaders) {
 }
 
 TEST_F(Serializers, ASerializerMaySend) {
-  struct Announcing final : Serializer<std::string> {
+  struct SendingSerializer final : Serializer<std::string> {
     void serialize(const SerializationContext&, const std::string& value, Bytes& out) override {
       if (announce) std::exchange(announce, nullptr)();
       out.insert(out.end(), asBytes(value).begin(), asBytes(value).end());
@@ -62,8 +62,8 @@ TEST_F(Serializers, ASerializerMaySend) {
     std::function<void()> announce;
   };
   const std::string schemas = makeTopic("schemas");
-  const auto values = std::make_shared<Announcing>();
-  TextProducer producer(config(), {.keySerializer = std::make_shared<Announcing>(), .valueSerializer = values});
+  const auto values = std::make_shared<SendingSerializer>();
+  TextProducer producer(config(), {.keySerializer = std::make_shared<SendingSerializer>(), .valueSerializer = values});
   values->announce = [&] { producer.send({.topic = schemas, .key = "schema", .value = "text"}, nullptr); };
   producer.send({.topic = topic, .key = "order", .value = "tea"}).get();
   const auto record = firstRecordOf<std::string, std::string>(topic);

@@ -43,7 +43,8 @@ class ShareGroups : public ClientTest {
   /// Returns "VALUE#DELIVERY" for each record.
   static Lines deliveries(const std::vector<Record>& records) {
     Lines lines;
-    for (const Record& one : records) lines.push_back(*one.value + "#" + std::to_string(one.deliveryCount.value_or(0)));
+    for (const Record& record : records)
+      lines.push_back(*record.value + "#" + std::to_string(record.deliveryCount.value_or(0)));
     return lines;
   }
   static ErrorCode commit(TextShareConsumer& consumer, const std::string& topic) {
@@ -120,7 +121,7 @@ TEST_F(ShareGroups, ReadsCommittedRecordsOfAllLeadersPastTheirMarkers) {
   eventually("the group has no lag", [&] {
     EXPECT_TRUE(consumer.poll(50ms).empty());
     const auto offsets = admin().listShareGroupOffsets({{group_, std::nullopt}}).values.at(group_).get();
-    return std::ranges::count_if(offsets, [](const auto& one) { return one.second.lag == 0; }) == 3;
+    return std::ranges::count_if(offsets, [](const auto& entry) { return entry.second.lag == 0; }) == 3;
   });
 }
 

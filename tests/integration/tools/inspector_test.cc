@@ -56,7 +56,7 @@ class InspectorOneNode : public testing::Test {
 
 TEST_F(InspectorOneNode, ACommitDuringTheSnapshotIsNotPastTheEnd) {
   commit(cluster, 1);
-  awaitSnapshot(inspector, [](const Snapshot& one) { return one.group("g") && one.warnings.empty(); });
+  awaitSnapshot(inspector, [](const Snapshot& latest) { return latest.group("g") && latest.warnings.empty(); });
   auto taken = takeUntilHeld("OffsetFetch");
   cluster.produce("t", {"c", "d", "e"});
   commit(cluster, 4);
@@ -91,9 +91,10 @@ TEST_F(InspectorOneNode, AStalledCoordinatorHidesOnlyItsGroups) {
   commit(cluster, 1);
   Inspector impatient(cluster.clientConfig(), 500ms);
   for (const char* api : {"OffsetFetch", "ListGroups"}) {
-    awaitSnapshot(impatient, [](const Snapshot& one) { return one.group("g") && one.group("g")->lag == 1; });
+    awaitSnapshot(impatient, [](const Snapshot& latest) { return latest.group("g") && latest.group("g")->lag == 1; });
     cluster.holdRequests(api, {.count = broker::kAllRequests});
-    const Snapshot stalled = awaitSnapshot(impatient, [](const Snapshot& one) { return one.topic("t")->records == 2; });
+    const Snapshot stalled =
+        awaitSnapshot(impatient, [](const Snapshot& latest) { return latest.topic("t")->records == 2; });
     EXPECT_EQ(stalled.groups.at(0).findings.at(0).kind, "no-coordinator");
     EXPECT_TRUE(stalled.lacksGroups || api != std::string("ListGroups"));
     cluster.release(api);
@@ -106,7 +107,7 @@ TEST_F(InspectorOneNode, FollowsANewClusterAtTheSameAddress) {
   EXPECT_THAT(inspector.take({}).error, HasSubstr("cannot reach"));
   const Embedded next = Embedded::start({.port = cluster.port()});
   next.createTopic("t");
-  awaitSnapshot(inspector, [](const Snapshot& one) { return one.topic("t")->records == 0 && one.controller; });
+  awaitSnapshot(inspector, [](const Snapshot& latest) { return latest.topic("t")->records == 0 && latest.controller; });
 }
 
 TEST(InspectorFaults, PausedNodesHideOnlyTheirOwnData) {
@@ -118,13 +119,14 @@ TEST(InspectorFaults, PausedNodesHideOnlyTheirOwnData) {
   const Config config =
       cluster.clientConfig().merge({{"request.timeout.ms", kForever}, {"default.api.timeout.ms", kForever}});
   Inspector running(config, 500ms);
-  awaitSnapshot(running, [](const Snapshot& one) { return one.group("g") && one.group("g")->coordinator == 1; });
-  const auto lacksOnlyNode1 = [](const Snapshot& one) {
-    for (const PartitionStatus& partition : one.topic("t")->partitions)
+  awaitSnapshot(running,
+                [](const Snapshot& latest) { return latest.group("g") && latest.group("g")->coordinator == 1; });
+  const auto lacksOnlyNode1 = [](const Snapshot& latest) {
+    for (const PartitionStatus& partition : latest.topic("t")->partitions)
       if (partition.highWatermark.has_value() == (partition.leader == 1) ||
           (partition.health == Health::LeaderUnreachable) != (partition.leader == 1))
         return false;
-    return stateOf(one, 1) == NodeState::Unreachable;
+    return stateOf(latest, 1) == NodeState::Unreachable;
   };
   cluster.pause(1);
   const Snapshot partial = awaitSnapshot(running, lacksOnlyNode1);
@@ -134,11 +136,12 @@ TEST(InspectorFaults, PausedNodesHideOnlyTheirOwnData) {
   awaitSnapshot(fresh, lacksOnlyNode1);
 
   cluster.pause(2);
-  const Snapshot alone =
-      awaitSnapshot(running, [](const Snapshot& one) { return !one.controller && stateOf(one, 3) == NodeState::Up; });
+  const Snapshot alone = awaitSnapshot(
+      running, [](const Snapshot& latest) { return !latest.controller && stateOf(latest, 3) == NodeState::Up; });
   EXPECT_THAT(alone.warnings, Contains(HasSubstr("no controller responds")));
   cluster.heal();
-  awaitSnapshot(running, [](const Snapshot& one) { return one.warnings.empty() && one.topic("t")->records == 0; });
+  awaitSnapshot(running,
+                [](const Snapshot& latest) { return latest.warnings.empty() && latest.topic("t")->records == 0; });
   cluster.kill();
 }
 
@@ -146,7 +149,7 @@ TEST(InspectorFaults, DoesNotWaitForANodeThatHasAlreadyFailed) {
   Embedded cluster = Embedded::start({.nodes = 3, .config = {{"broker.session.timeout.ms", "600000"}}});
   cluster.createTopic("t", {.partitions = 3});
   Inspector inspector(cluster.clientConfig(), kForever);
-  awaitSnapshot(inspector, [](const Snapshot& one) { return one.topic("t")->records == 0; });
+  awaitSnapshot(inspector, [](const Snapshot& latest) { return latest.topic("t")->records == 0; });
   cluster.failRequests("DescribeCluster", ErrorCode::RequestTimedOut, {.node = 1});
   EXPECT_EQ(stateOf(inspector.take({}), 1), NodeState::Unreachable);
   cluster.cut(broker::kClients, 1);
@@ -163,18 +166,19 @@ TEST(InspectorFaults, IgnoresTheMetadataOfACutOffNodeButShowsItsReplica) {
   Producer<std::string, std::string> producer(cluster.clientConfig());
   producer.send({.topic = "t", .value = "a"}).get();
   const Config viaNode1{{"bootstrap.servers", "127.0.0.1:" + std::to_string(cluster.port())}};
-  const auto replicaOn1 = [](const Snapshot& one) {
-    const auto& replicas = one.topics.at(0).partitions.at(0).replicas;
+  const auto replicaOn1 = [](const Snapshot& latest) {
+    const auto& replicas = latest.topics.at(0).partitions.at(0).replicas;
     return *std::find_if(replicas.begin(), replicas.end(), [](const auto& replica) { return replica.node == 1; });
   };
   Inspector running(viaNode1, 10s);
-  awaitSnapshot(running, [&](const Snapshot& one) { return replicaOn1(one).logEndOffset == 1; });
+  awaitSnapshot(running, [&](const Snapshot& latest) { return replicaOn1(latest).logEndOffset == 1; });
   cluster.cut(1, 2);
   cluster.cut(1, 3);
-  awaitSnapshot(running, [](const Snapshot& one) { return stateOf(one, 1) == NodeState::Down; });
+  awaitSnapshot(running, [](const Snapshot& latest) { return stateOf(latest, 1) == NodeState::Down; });
   for (const char* value : {"b", "c"}) producer.send({.topic = "t", .value = value}).get();
-  awaitSnapshot(running,
-                [](const Snapshot& one) { return stateOf(one, 1) == NodeState::Down && one.topic("t")->records == 3; });
+  awaitSnapshot(running, [](const Snapshot& latest) {
+    return stateOf(latest, 1) == NodeState::Down && latest.topic("t")->records == 3;
+  });
   Inspector fresh(viaNode1, 10s);
   for (int n = 0; n < 10; ++n) {
     const Snapshot snapshot = (n % 2 == 0 ? fresh : running).take({.replicasOf = {"t"}});

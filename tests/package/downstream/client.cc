@@ -17,7 +17,7 @@ class LastPartition : public klamm::Partitioner {
   std::int32_t partition(const klamm::PartitionContext& context) override { return context.partitionCount - 1; }
 };
 
-class Quiet : public klamm::RebalanceListener {
+class NoOpListener : public klamm::RebalanceListener {
  public:
   void onPartitionsRevoked(const klamm::TopicPartitions&) override {}
   void onPartitionsAssigned(const klamm::TopicPartitions& partitions) override { assigned += partitions.size(); }
@@ -44,7 +44,7 @@ int run(const std::string& servers) {
   klamm::Config reading = config;
   reading.set("group.id", "strangers").set("auto.offset.reset", "earliest");
   klamm::Consumer<std::string, std::int64_t> consumer(reading);
-  const auto listener = std::make_shared<Quiet>();
+  const auto listener = std::make_shared<NoOpListener>();
   consumer.subscribe({"package"}, listener);
   std::int64_t sum = 0;
   int count = 0;

@@ -213,14 +213,14 @@ void FaultyDisk::store(const NameChange& change) {
 }
 
 void FaultyDisk::storeSome(std::uint64_t percent) {
-  std::set<Place> waiting;  // names with an earlier change that is not stored
+  std::set<NameInDirectory> waiting;  // names with an earlier change that is not stored
   std::erase_if(changes_, [&](const NameChange& change) {
     const bool mayGo = !waiting.contains(change.from) && !waiting.contains(change.to);
     if (mayGo && random_->below(100) < percent) {
       store(change);
       return true;
     }
-    for (const Place& place : {change.from, change.to})
+    for (const NameInDirectory& place : {change.from, change.to})
       if (place.directory != nullptr) waiting.insert(place);
     return false;
   });
@@ -280,7 +280,7 @@ FaultyDisk::NodePtr FaultyDisk::find(std::string_view path) const {
   return node;
 }
 
-FaultyDisk::Place FaultyDisk::placeOf(const std::string& path) const {
+FaultyDisk::NameInDirectory FaultyDisk::placeOf(const std::string& path) const {
   return {.directory = find(directoryOf(path)), .name = path.substr(path.rfind('/') + 1)};
 }
 
@@ -297,7 +297,7 @@ Result<std::shared_ptr<File>> FaultyDisk::open(const std::string& path, OpenMode
     return failed("cannot open", path, reason);
   if (tooManyFiles_) return failed("cannot open", path, EMFILE);
   if (isNew) {
-    const Place place = placeOf(path);
+    const NameInDirectory place = placeOf(path);
     if (place.directory == nullptr) return failed("cannot open", path, ENOENT);
     if (space_ == 0) return failed("cannot open", path, ENOSPC);
     node = std::make_shared<Node>();
@@ -381,7 +381,7 @@ Status FaultyDisk::setModificationTime(const std::string& path, std::int64_t mil
   return {};
 }
 
-void FaultyDisk::removeTree(const Place& place) {
+void FaultyDisk::removeTree(const NameInDirectory& place) {
   const NodePtr node = place.directory->seen.at(place.name);
   const auto children = node->seen;
   for (const auto& [name, child] : children) removeTree({node, name});

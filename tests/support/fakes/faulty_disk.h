@@ -88,15 +88,15 @@ class FaultyDisk final : public broker::log::Disk {
   struct Node;
   using NodePtr = std::shared_ptr<Node>;
   /// A name in a directory.
-  struct Place {
+  struct NameInDirectory {
     NodePtr directory = {};
     std::string name = {};
-    friend auto operator<=>(const Place&, const Place&) = default;
+    friend auto operator<=>(const NameInDirectory&, const NameInDirectory&) = default;
   };
   /// A name change that is not on the disk yet: a creation (no `from`), a removal (no `to`) or a rename.
   struct NameChange {
-    Place from = {};
-    Place to = {};
+    NameInDirectory from = {};
+    NameInDirectory to = {};
     NodePtr node = {};
   };
   struct PlannedFailure {
@@ -109,9 +109,9 @@ class FaultyDisk final : public broker::log::Disk {
   [[nodiscard]] int errorFor(DiskCall call, const std::string& path);
   [[nodiscard]] tl::unexpected<Error> failed(const char* what, const std::string& path, int reason);
   [[nodiscard]] NodePtr find(std::string_view path) const;
-  [[nodiscard]] Place placeOf(const std::string& path) const;
+  [[nodiscard]] NameInDirectory placeOf(const std::string& path) const;
   void change(NameChange change);
-  void removeTree(const Place& place);
+  void removeTree(const NameInDirectory& place);
   [[nodiscard]] Status syncOne(const std::string& path);
   static void store(const NameChange& change);
   void storeSome(std::uint64_t percent);

@@ -43,11 +43,11 @@ class LoopExecutor final : public broker::Executor {
 
  private:
   void finish(Job& job, Done done) {
-    struct Finished {
+    struct FinishedJob {
       Done done;
       Status outcome;
     };
-    auto finished = std::make_unique<Finished>(Finished{std::move(done), job()});
+    auto finished = std::make_unique<FinishedJob>(FinishedJob{std::move(done), job()});
     (void)loop_.post([finished = std::move(finished)] { finished->done(std::move(finished->outcome)); });
   }
 

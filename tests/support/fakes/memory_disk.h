@@ -155,13 +155,14 @@ class MemoryDisk final : public broker::log::Disk {
     if (!locks_->insert(path).second)
       return fail(ErrorCode::KafkaStorageError, "'" + path + "' is locked: another broker is using this directory");
     files_.try_emplace(path, std::make_shared<Bytes>());
-    return std::make_unique<Held>(locks_, path);
+    return std::make_unique<MemoryLock>(locks_, path);
   }
 
  private:
-  struct Held final : broker::log::DirectoryLock {
-    Held(std::shared_ptr<std::set<std::string>> all, std::string name) : locks(std::move(all)), path(std::move(name)) {}
-    ~Held() override { locks->erase(path); }
+  struct MemoryLock final : broker::log::DirectoryLock {
+    MemoryLock(std::shared_ptr<std::set<std::string>> all, std::string name)
+        : locks(std::move(all)), path(std::move(name)) {}
+    ~MemoryLock() override { locks->erase(path); }
     std::shared_ptr<std::set<std::string>> locks;
     std::string path;
   };

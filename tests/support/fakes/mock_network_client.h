@@ -82,8 +82,8 @@ class MockNetworkClient final : public client::NetworkClient {
   /// Takes the oldest waiting call of this type, skipping other types. The result is false if there is none.
   template <class Request>
   [[nodiscard]] Taken<Request> find() {
-    const auto at = std::find_if(pending_.begin(), pending_.end(), [](const Submitted& one) {
-      return dynamic_cast<client::TypedCall<Request>*>(one.call.get()) != nullptr;
+    const auto at = std::find_if(pending_.begin(), pending_.end(), [](const Submitted& submitted) {
+      return dynamic_cast<client::TypedCall<Request>*>(submitted.call.get()) != nullptr;
     });
     if (at == pending_.end()) return {};
     Submitted found = std::move(*at);
@@ -132,7 +132,8 @@ class MockNetworkClient final : public client::NetworkClient {
     if (const auto at = status_.find({node, channel}); at != status_.end()) return at->second;
     client::ConnectionStatus status;
     status.ready = !unready_.contains(node);
-    for (const Submitted& one : pending_) status.inFlight += one.node == node && one.channel == channel ? 1 : 0;
+    for (const Submitted& submitted : pending_)
+      status.inFlight += submitted.node == node && submitted.channel == channel ? 1 : 0;
     return status;
   }
   void connect(client::NodeId, client::Channel) override {}
@@ -141,10 +142,10 @@ class MockNetworkClient final : public client::NetworkClient {
     disconnects_.push_back({node, channel, reason});
     std::deque<Submitted> lost;
     std::deque<Submitted> kept;
-    for (Submitted& one : pending_)
-      (one.node == node && one.channel == channel ? lost : kept).push_back(std::move(one));
+    for (Submitted& submitted : pending_)
+      (submitted.node == node && submitted.channel == channel ? lost : kept).push_back(std::move(submitted));
     pending_ = std::move(kept);
-    for (Submitted& one : lost) one.call->fail(reason);
+    for (Submitted& submitted : lost) submitted.call->fail(reason);
   }
   [[nodiscard]] std::optional<Result<std::int16_t>> version(client::NodeId node, protocol::ApiKey key) const override {
     if (const auto at = versions_.find({node, key}); at != versions_.end()) return Result<std::int16_t>(at->second);

@@ -16,15 +16,15 @@ namespace klamm::test {
 namespace {
 
 template <auto Free>
-struct Release {
+struct Deleter {
   template <class T>
   void operator()(T* object) const noexcept {
     Free(object);
   }
 };
-using Bio = std::unique_ptr<BIO, Release<&BIO_free>>;
-using Key = std::unique_ptr<EVP_PKEY, Release<&EVP_PKEY_free>>;
-using Certificate = std::unique_ptr<X509, Release<&X509_free>>;
+using Bio = std::unique_ptr<BIO, Deleter<&BIO_free>>;
+using Key = std::unique_ptr<EVP_PKEY, Deleter<&EVP_PKEY_free>>;
+using Certificate = std::unique_ptr<X509, Deleter<&X509_free>>;
 
 /// Failing to generate a certificate is fatal to the test.
 void need(bool done, const char* what) {
@@ -94,7 +94,7 @@ Certificate unsignedCertificate(const CertificateRequest& request, EVP_PKEY* key
   ASN1_INTEGER_set_int64(X509_get_serialNumber(certificate.get()), serial & 0x7fffffffffffffff);
   X509_time_adj_ex(X509_getm_notBefore(certificate.get()), request.validFromDays, 0, nullptr);
   X509_time_adj_ex(X509_getm_notAfter(certificate.get()), request.validToDays, 0, nullptr);
-  const std::unique_ptr<X509_NAME, Release<&X509_NAME_free>> name(X509_NAME_new());
+  const std::unique_ptr<X509_NAME, Deleter<&X509_NAME_free>> name(X509_NAME_new());
   const auto add = [&name](const char* field, const std::string& value) {
     need(X509_NAME_add_entry_by_txt(name.get(), field, MBSTRING_UTF8,
                                     reinterpret_cast<const unsigned char*>(value.data()),

@@ -74,16 +74,17 @@ const std::vector<AdminCall>& adminTable() {
 }
 
 /// The call must succeed or fail with an appropriate error.
-void runCall(const CallCase& one, Admin& admin, CaseNotes& notes) {
+void runCall(const CallCase& callCase, Admin& admin, CaseFindings& findings) {
   try {
-    adminTable()[one.call].run(admin, one.given(), fmt::format("calls-{}", one.seed));
+    adminTable()[callCase.call].run(admin, callCase.given(), fmt::format("calls-{}", callCase.seed));
   } catch (const KafkaException& error) {
     const ErrorCode code = error.error().code();
     const bool endedByClose =
         code == ErrorCode::Closed || error.error().context().starts_with("the admin client was closed");
-    if (endedByClose && !one.interrupted) notes.failure("the call was ended by close(), which was never called");
-    if (code == ErrorCode::RequestTimedOut && !endedByClose && one.interrupted)
-      notes.failure("the call timed out instead of ending at close()");
+    if (endedByClose && !callCase.interrupted)
+      findings.failure("the call was ended by close(), which was never called");
+    if (code == ErrorCode::RequestTimedOut && !endedByClose && callCase.interrupted)
+      findings.failure("the call timed out instead of ending at close()");
   }
 }
 
@@ -98,23 +99,24 @@ const std::vector<std::string>& adminCalls() {
   return names;
 }
 
-void runAdminCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
-  Admin admin({{"bootstrap.servers", world.bootstrap(one.condition)},
-               {"request.timeout.ms", std::to_string(one.requestTimeout().count())}});
-  if (one.prepared) (void)admin.listTopics({.timeout = 60s}).get();
-  world.setCondition(one.condition, false);
-  CaseNotes closing(one.slack);
+void runAdminCase(const CallCase& callCase, CallEnvironment& environment, CaseFindings& findings) {
+  Admin admin({{"bootstrap.servers", environment.bootstrap(callCase.condition)},
+               {"request.timeout.ms", std::to_string(callCase.requestTimeout().count())}});
+  if (callCase.prepared) (void)admin.listTopics({.timeout = 60s}).get();
+  environment.setCondition(callCase.condition, false);
+  CaseFindings closing(callCase.slack);
   const auto close = [&] {
-    if (one.mutant == Mutant::LateClose) std::this_thread::sleep_for(one.longTimeout);
+    if (callCase.mutant == Mutant::LateClose) std::this_thread::sleep_for(callCase.longTimeout);
     admin.close(Millis(0));
   };
   {
-    const Interrupter beside(one, world, [&] { closing.timed("close() by another thread", Millis(0), close); });
-    if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
-    notes.timed(adminTable()[one.call].name, one.allowed(), [&] { runCall(one, admin, notes); });
+    const Interrupter beside(callCase, environment,
+                             [&] { closing.timed("close() by another thread", Millis(0), close); });
+    if (callCase.interrupted && callCase.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
+    findings.timed(adminTable()[callCase.call].name, callCase.allowed(), [&] { runCall(callCase, admin, findings); });
   }
-  notes.timed("close()", Millis(0), [&] { admin.close(); });
-  notes.add(std::move(closing.report()));
+  findings.timed("close()", Millis(0), [&] { admin.close(); });
+  findings.add(std::move(closing.report()));
 }
 
 }  // namespace klamm::chaos

@@ -41,41 +41,41 @@ std::size_t pairCount() {
   return (producerCalls().size() + consumerCalls().size() + adminCalls().size()) * kConditions.size();
 }
 
-std::size_t pairOf(const CallCase& one) {
-  std::size_t call = one.call;
+std::size_t pairOf(const CallCase& callCase) {
+  std::size_t call = callCase.call;
   for (const ClientKind kind : kKinds) {
-    if (kind == one.client) break;
+    if (kind == callCase.client) break;
     call += callsOf(kind).size();
   }
-  return call * kConditions.size() + static_cast<std::size_t>(one.condition);
+  return call * kConditions.size() + static_cast<std::size_t>(callCase.condition);
 }
 
 CallCase caseOf(std::uint64_t seed) {
   const auto random = seededRandom(seed);
-  CallCase one;
-  one.seed = seed;
+  CallCase callCase;
+  callCase.seed = seed;
   // With a step coprime to the count, adjacent seeds get different calls and broker conditions, and a short run covers
   // every call.
   std::uint64_t step = 37;
   while (std::gcd(step, pairCount()) != 1) ++step;
   const auto pair = static_cast<std::size_t>(seed % pairCount() * step % pairCount());
-  one.condition = static_cast<BrokerCondition>(pair % kConditions.size());
-  one.call = pair / kConditions.size();
+  callCase.condition = static_cast<BrokerCondition>(pair % kConditions.size());
+  callCase.call = pair / kConditions.size();
   for (const ClientKind kind : kKinds) {
-    one.client = kind;
-    if (one.call < callsOf(kind).size()) break;
-    one.call -= callsOf(kind).size();
+    callCase.client = kind;
+    if (callCase.call < callsOf(kind).size()) break;
+    callCase.call -= callsOf(kind).size();
   }
-  one.prepared = one.condition != BrokerCondition::SlowName && random->below(2) == 0;
-  one.inGroup = random->below(2) == 0;
-  one.limit = Millis(100) + upTo(*random, 1400);
-  one.interrupted = random->below(3) != 0;
-  one.interruptAfter = random->below(5) == 0 ? Millis(0) : upTo(*random, 600);
-  one.changeAfter = upTo(*random, 400);
-  one.closeLimit = random->below(4) == 0 ? Millis(0) : upTo(*random, 800);
-  one.wakeupInClose = random->below(2) == 0;
-  one.longRequests = random->below(2) == 0;
-  return one;
+  callCase.prepared = callCase.condition != BrokerCondition::SlowName && random->below(2) == 0;
+  callCase.inGroup = random->below(2) == 0;
+  callCase.limit = Millis(100) + upTo(*random, 1400);
+  callCase.interrupted = random->below(3) != 0;
+  callCase.interruptAfter = random->below(5) == 0 ? Millis(0) : upTo(*random, 600);
+  callCase.changeAfter = upTo(*random, 400);
+  callCase.closeLimit = random->below(4) == 0 ? Millis(0) : upTo(*random, 800);
+  callCase.wakeupInClose = random->below(2) == 0;
+  callCase.longRequests = random->below(2) == 0;
+  return callCase;
 }
 
 std::string CallCase::toString() const {
@@ -98,7 +98,7 @@ Millis CallCase::allowed() const noexcept {
   return client == ClientKind::Producer ? interruptAfter + closeLimit : interruptAfter;
 }
 
-void CaseNotes::timed(const std::string& what, Millis limit, const std::function<void()>& call) {
+void CaseFindings::timed(const std::string& what, Millis limit, const std::function<void()>& call) {
   const TimePoint start = systemClock().now();
   call();
   const auto took = std::chrono::duration_cast<Millis>(systemClock().now() - start);
@@ -107,30 +107,30 @@ void CaseNotes::timed(const std::string& what, Millis limit, const std::function
     failure(fmt::format("{} took {} ms; the limit is {} ms", what, took.count(), limit.count()));
 }
 
-void CaseNotes::add(CaseReport other) {
+void CaseFindings::add(CaseReport other) {
   for (std::string& text : other.failures) failure(std::move(text));
   report_.late = std::max(report_.late, other.late);
 }
 
-CaseReport runCase(const CallCase& one, CallWorld& world) {
-  CaseNotes notes(one.slack);
+CaseReport runCase(const CallCase& callCase, CallEnvironment& environment) {
+  CaseFindings findings(callCase.slack);
   try {
-    world.setCondition(BrokerCondition::Up, false);
-    switch (one.client) {
+    environment.setCondition(BrokerCondition::Up, false);
+    switch (callCase.client) {
       case ClientKind::Producer:
-        runProducerCase(one, world, notes);
+        runProducerCase(callCase, environment, findings);
         break;
       case ClientKind::Consumer:
-        runConsumerCase(one, world, notes);
+        runConsumerCase(callCase, environment, findings);
         break;
       case ClientKind::Admin:
-        runAdminCase(one, world, notes);
+        runAdminCase(callCase, environment, findings);
         break;
     }
   } catch (const std::exception& error) {
-    notes.failure(fmt::format("threw: {}", error.what()));
+    findings.failure(fmt::format("threw: {}", error.what()));
   }
-  return std::move(notes.report());
+  return std::move(findings.report());
 }
 
 }  // namespace klamm::chaos

@@ -72,7 +72,7 @@ struct CallCase {
 [[nodiscard]] CallCase caseOf(std::uint64_t seed);
 [[nodiscard]] std::size_t pairCount();
 /// Returns the index of the case's pair, below pairCount().
-[[nodiscard]] std::size_t pairOf(const CallCase& one);
+[[nodiscard]] std::size_t pairOf(const CallCase& callCase);
 
 /// Threading: value type.
 struct CaseReport {
@@ -81,9 +81,9 @@ struct CaseReport {
 };
 
 /// The environment of a case. Threading: any thread.
-class CallWorld {
+class CallEnvironment {
  public:
-  virtual ~CallWorld() = default;
+  virtual ~CallEnvironment() = default;
   /// Returns bootstrap.servers. With BrokerCondition::SlowName, the name resolves slowly.
   [[nodiscard]] virtual std::string bootstrap(BrokerCondition condition) const = 0;
   /// Applies the initial state of the condition or, if `changed` is set, its later state.
@@ -91,9 +91,9 @@ class CallWorld {
 };
 
 /// Notes what one thread of a case found. Threading: one thread.
-class CaseNotes {
+class CaseFindings {
  public:
-  explicit CaseNotes(Millis slack) : slack_(slack) {}
+  explicit CaseFindings(Millis slack) : slack_(slack) {}
   /// Runs `call`, which must finish within `limit`.
   void timed(const std::string& what, Millis limit, const std::function<void()>& call);
   void failure(std::string text) { report_.failures.push_back(std::move(text)); }
@@ -109,11 +109,11 @@ class CaseNotes {
 [[nodiscard]] const std::vector<std::string>& producerCalls();
 [[nodiscard]] const std::vector<std::string>& consumerCalls();
 [[nodiscard]] const std::vector<std::string>& adminCalls();
-void runProducerCase(const CallCase& one, CallWorld& world, CaseNotes& notes);
-void runConsumerCase(const CallCase& one, CallWorld& world, CaseNotes& notes);
-void runAdminCase(const CallCase& one, CallWorld& world, CaseNotes& notes);
+void runProducerCase(const CallCase& callCase, CallEnvironment& environment, CaseFindings& findings);
+void runConsumerCase(const CallCase& callCase, CallEnvironment& environment, CaseFindings& findings);
+void runAdminCase(const CallCase& callCase, CallEnvironment& environment, CaseFindings& findings);
 
 /// The caller's watchdog must catch calls that never return.
-[[nodiscard]] CaseReport runCase(const CallCase& one, CallWorld& world);
+[[nodiscard]] CaseReport runCase(const CallCase& callCase, CallEnvironment& environment);
 
 }  // namespace klamm::chaos

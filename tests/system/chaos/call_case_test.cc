@@ -17,9 +17,9 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 /// A broker that accepts and never answers.
-class SilentWorld final : public CallWorld {
+class SilentEnvironment final : public CallEnvironment {
  public:
-  SilentWorld() : proxy_({}) { proxy_.setMode(test::FaultProxy::Mode::Silent); }
+  SilentEnvironment() : proxy_({}) { proxy_.setMode(test::FaultProxy::Mode::Silent); }
   std::string bootstrap(BrokerCondition) const override { return proxy_.address(); }
   void setCondition(BrokerCondition, bool) override {}
 
@@ -43,54 +43,55 @@ CallCase interrupted(ClientKind client, std::size_t call) {
 }
 
 /// Sets the mutant and shortens the timeouts so that it shows quickly.
-CallCase mutated(CallCase one, Mutant what) {
-  one.mutant = what;
-  one.longTimeout = 700ms;
-  one.slack = 200ms;
-  return one;
+CallCase mutated(CallCase callCase, Mutant what) {
+  callCase.mutant = what;
+  callCase.longTimeout = 700ms;
+  callCase.slack = 200ms;
+  return callCase;
 }
 
 TEST(CallCases, AcceptsATimelyWakeup) {
-  SilentWorld world;
+  SilentEnvironment environment;
   for (const char* call : {"poll", "listTopics", "nothing"}) {
-    EXPECT_THAT(runCase(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), call)), world).failures, IsEmpty())
+    EXPECT_THAT(runCase(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), call)), environment).failures,
+                IsEmpty())
         << call;
   }
 }
 
 TEST(CallCases, DetectsALostWakeup) {
-  SilentWorld world;
+  SilentEnvironment environment;
   for (const char* call : {"poll", "committed", "endOffsets", "listTopics"}) {
-    const auto report =
-        runCase(mutated(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), call)), Mutant::LostWakeup), world);
+    const auto report = runCase(
+        mutated(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), call)), Mutant::LostWakeup), environment);
     EXPECT_THAT(report.failures, Contains(HasSubstr("the limit is 20"))) << call;
     EXPECT_THAT(report.failures, Contains(HasSubstr("neither the call nor the next one saw the wakeup()"))) << call;
   }
 }
 
 TEST(CallCases, DetectsALostWakeupIfTheCallDoesNotBlock) {
-  SilentWorld world;
+  SilentEnvironment environment;
   const auto report = runCase(
-      mutated(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), "nothing")), Mutant::LostWakeup), world);
+      mutated(interrupted(ClientKind::Consumer, indexOf(consumerCalls(), "nothing")), Mutant::LostWakeup), environment);
   EXPECT_THAT(report.failures, Contains(HasSubstr("neither the call nor the next one saw the wakeup()")));
 }
 
 TEST(CallCases, DetectsALateCloseDuringAnotherCall) {
-  SilentWorld world;
+  SilentEnvironment environment;
   const std::size_t call = indexOf(adminCalls(), "listTopics");
-  EXPECT_THAT(runCase(interrupted(ClientKind::Admin, call), world).failures, IsEmpty());
-  const auto report = runCase(mutated(interrupted(ClientKind::Admin, call), Mutant::LateClose), world);
+  EXPECT_THAT(runCase(interrupted(ClientKind::Admin, call), environment).failures, IsEmpty());
+  const auto report = runCase(mutated(interrupted(ClientKind::Admin, call), Mutant::LateClose), environment);
   EXPECT_THAT(report.failures, Contains(HasSubstr("listTopics took")));
   EXPECT_THAT(report.failures, Contains(HasSubstr("close() by another thread took")));
 }
 
 TEST(CallCases, AnInterruptedCallCannotPassByTimingOut) {
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {
-    const CallCase one = caseOf(seed);
-    if (one.interrupted)
-      EXPECT_GT(one.given(), one.allowed() + one.slack) << seed;
+    const CallCase callCase = caseOf(seed);
+    if (callCase.interrupted)
+      EXPECT_GT(callCase.given(), callCase.allowed() + callCase.slack) << seed;
     else
-      EXPECT_EQ(one.given(), one.allowed()) << seed;
+      EXPECT_EQ(callCase.given(), callCase.allowed()) << seed;
   }
 }
 
@@ -105,9 +106,9 @@ TEST(CallCases, TheShortFormCoversEveryCallAndNetworkCondition) {
   std::set<std::size_t> calls;
   std::set<BrokerCondition> conditions;
   for (std::uint64_t seed = 1; seed <= 150; ++seed) {
-    const CallCase one = caseOf(seed);
-    calls.insert(pairOf(one) / 8);
-    conditions.insert(one.condition);
+    const CallCase callCase = caseOf(seed);
+    calls.insert(pairOf(callCase) / 8);
+    conditions.insert(callCase.condition);
   }
   EXPECT_EQ(calls.size(), producerCalls().size() + consumerCalls().size() + adminCalls().size());
   EXPECT_EQ(conditions.size(), 8U);

@@ -23,7 +23,7 @@ namespace {
 using test::FaultProxy;
 
 /// A broker behind a proxy. Its topic "calls" has two partitions and contains records. Threading: see CallEnvironment.
-class ProxiedBroker final : public CallWorld {
+class ProxiedBroker final : public CallEnvironment {
  public:
   ProxiedBroker(const std::string& program, const std::string& directory)
       : proxy_({}),
@@ -65,28 +65,28 @@ class ProxiedBroker final : public CallWorld {
 };
 
 /// Returns the command that repeats the case.
-std::string commandFor(const CallCase& one) {
-  return fmt::format("./dev stress system.chaos.calls --runs 1 --seed {}{}", one.seed,
-                     one.mutant == Mutant::Nothing ? "" : " --mutants");
+std::string commandFor(const CallCase& callCase) {
+  return fmt::format("./dev stress system.chaos.calls --runs 1 --seed {}{}", callCase.seed,
+                     callCase.mutant == Mutant::Nothing ? "" : " --mutants");
 }
 
 /// State shared by the workers. Threading: any thread.
-class Board {
+class SharedResults {
  public:
-  explicit Board(const CallRunsOptions& options) : options_(options) {}
+  explicit SharedResults(const CallRunsOptions& options) : options_(options) {}
 
   [[nodiscard]] std::uint64_t nextCase() { return next_.fetch_add(1); }
-  void add(const CallCase& one, const CaseReport& report) {
+  void add(const CallCase& callCase, const CaseReport& report) {
     const MutexLock lock(mutex_);
     late_.push_back(report.late);
-    pairs_.insert(pairOf(one));
-    if (one.mutant != Mutant::Nothing)
-      addMutant(one, report);
+    pairs_.insert(pairOf(callCase));
+    if (callCase.mutant != Mutant::Nothing)
+      addMutant(callCase, report);
     else if (!report.failures.empty()) {
       ++report_.bad;
       for (const std::string& failure : report.failures)
-        options_.say(fmt::format("BAD seed {}: {}: {}", one.seed, one.toString(), failure));
-      options_.say("    again: " + commandFor(one));
+        options_.say(fmt::format("BAD seed {}: {}: {}", callCase.seed, callCase.toString(), failure));
+      options_.say("    again: " + commandFor(callCase));
     }
     if (late_.size() % 50 == 0) options_.say(fmt::format("[{}/{}] {} bad", late_.size(), options_.runs, report_.bad));
   }
@@ -107,14 +107,15 @@ class Board {
   }
 
  private:
-  void addMutant(const CallCase& one, const CaseReport& report) KLAMM_REQUIRES(mutex_) {
-    const auto kind = static_cast<std::size_t>(one.client);
+  void addMutant(const CallCase& callCase, const CaseReport& report) KLAMM_REQUIRES(mutex_) {
+    const auto kind = static_cast<std::size_t>(callCase.client);
     ++report_.mutantsIn[kind];
     if (!report.failures.empty()) ++report_.foundIn[kind];
     // A producer with nothing to send closes immediately, regardless of the timeout.
-    else if (one.client != ClientKind::Producer) {
+    else if (callCase.client != ClientKind::Producer) {
       ++report_.bad;
-      options_.say(fmt::format("MISSED seed {}: {}\n    again: {}", one.seed, one.toString(), commandFor(one)));
+      options_.say(
+          fmt::format("MISSED seed {}: {}\n    again: {}", callCase.seed, callCase.toString(), commandFor(callCase)));
     }
   }
 
@@ -127,41 +128,41 @@ class Board {
 };
 
 /// Breaks wakeup() or close(), and shortens the timeouts so that the defect shows within seconds.
-void mutate(CallCase& one) {
-  one.interrupted = true;
-  one.mutant = one.client == ClientKind::Consumer ? Mutant::LostWakeup : Mutant::LateClose;
-  if (one.client == ClientKind::Producer) {  // a slow close() shows only while it waits for a response
-    one.condition = BrokerCondition::Silent;
-    one.prepared = true;
+void mutate(CallCase& callCase) {
+  callCase.interrupted = true;
+  callCase.mutant = callCase.client == ClientKind::Consumer ? Mutant::LostWakeup : Mutant::LateClose;
+  if (callCase.client == ClientKind::Producer) {  // a slow close() shows only while it waits for a response
+    callCase.condition = BrokerCondition::Silent;
+    callCase.prepared = true;
   }
-  one.longTimeout = Millis(4000);
-  one.slack = Millis(1500);
+  callCase.longTimeout = Millis(4000);
+  callCase.slack = Millis(1500);
 }
 
-void work(const CallRunsOptions& options, int number, Board& board) {
+void work(const CallRunsOptions& options, int number, SharedResults& results) {
   try {
-    ProxiedBroker world(options.brokerProgram, fmt::format("{}/calls-{}", options.directory, number));
-    for (std::uint64_t n = board.nextCase(); n < options.runs; n = board.nextCase()) {
-      CallCase one = caseOf(options.seed + n);
-      if (options.mutants) mutate(one);
-      const Watchdog watchdog(std::chrono::minutes(3),
-                              fmt::format("seed {} hangs: {}; again: {}", one.seed, one.toString(), commandFor(one)));
-      board.add(one, runCase(one, world));
+    ProxiedBroker environment(options.brokerProgram, fmt::format("{}/calls-{}", options.directory, number));
+    for (std::uint64_t n = results.nextCase(); n < options.runs; n = results.nextCase()) {
+      CallCase callCase = caseOf(options.seed + n);
+      if (options.mutants) mutate(callCase);
+      const Watchdog watchdog(std::chrono::minutes(3), fmt::format("seed {} hangs: {}; again: {}", callCase.seed,
+                                                                   callCase.toString(), commandFor(callCase)));
+      results.add(callCase, runCase(callCase, environment));
     }
   } catch (const std::exception& error) {
-    board.failure(error.what());
+    results.failure(error.what());
   }
 }
 
 }  // namespace
 
 CallRunsReport runCalls(const CallRunsOptions& options) {
-  Board board(options);
+  SharedResults results(options);
   std::vector<std::thread> workers;
   const auto count = static_cast<int>(std::min<std::uint64_t>(options.runs, static_cast<std::uint64_t>(options.jobs)));
-  for (int number = 0; number < count; ++number) workers.emplace_back([&, number] { work(options, number, board); });
+  for (int number = 0; number < count; ++number) workers.emplace_back([&, number] { work(options, number, results); });
   for (std::thread& worker : workers) worker.join();
-  const CallRunsReport report = board.report();
+  const CallRunsReport report = results.report();
   if (report.bad > 0) return report;
   for (int number = 0; number < count; ++number) {
     std::filesystem::remove_all(fmt::format("{}/calls-{}", options.directory, number));

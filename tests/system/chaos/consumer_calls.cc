@@ -77,15 +77,15 @@ const std::vector<ConsumerCall>& consumerTable() {
   return all;
 }
 
-Config configOf(const CallCase& one, const CallWorld& world) {
-  Config config{{"bootstrap.servers", world.bootstrap(one.condition)},
+Config configOf(const CallCase& callCase, const CallEnvironment& environment) {
+  Config config{{"bootstrap.servers", environment.bootstrap(callCase.condition)},
                 {"auto.offset.reset", "earliest"},
-                {"request.timeout.ms", std::to_string(one.requestTimeout().count())},
+                {"request.timeout.ms", std::to_string(callCase.requestTimeout().count())},
                 {"session.timeout.ms", "6000"},
                 {"heartbeat.interval.ms", "200"},
                 {"auto.commit.interval.ms", "100"}};
-  return config.set("group.id", fmt::format("calls-{}", one.seed))
-      .set("enable.auto.commit", one.seed % 2 == 0 ? "true" : "false");
+  return config.set("group.id", fmt::format("calls-{}", callCase.seed))
+      .set("enable.auto.commit", callCase.seed % 2 == 0 ? "true" : "false");
 }
 
 /// Polls until the consumer has partitions and records, and therefore a position.
@@ -98,14 +98,14 @@ void prepare(TextConsumer& consumer) {
 }
 
 /// Runs the call and returns whether it threw WakeupException, which is allowed only after a wakeup().
-bool runCall(const CallCase& one, TextConsumer& consumer, CaseNotes& notes) {
+bool runCall(const CallCase& callCase, TextConsumer& consumer, CaseFindings& findings) {
   const auto onlyInAGroup = [&](const KafkaException& error) {
-    if (!one.inGroup) notes.failure(fmt::format("threw {}", error.what()));
+    if (!callCase.inGroup) findings.failure(fmt::format("threw {}", error.what()));
   };
   try {
-    consumerTable()[one.call].run(consumer, one.given());
+    consumerTable()[callCase.call].run(consumer, callCase.given());
   } catch (const WakeupException&) {
-    if (!one.interrupted) notes.failure("WakeupException without a wakeup()");
+    if (!callCase.interrupted) findings.failure("WakeupException without a wakeup()");
     return true;
   } catch (const TimeoutException&) {
   } catch (const IllegalStateException& error) {  // position() or seek() with no assigned partitions
@@ -119,7 +119,7 @@ bool runCall(const CallCase& one, TextConsumer& consumer, CaseNotes& notes) {
 }
 
 /// A wakeup() that arrives after the call applies to the next one. Each wakeup() must take effect exactly once.
-void checkWakeup(const CallCase& one, TextConsumer& consumer, bool woken, CaseNotes& notes) {
+void checkWakeup(const CallCase& callCase, TextConsumer& consumer, bool woken, CaseFindings& findings) {
   if (consumer.subscription().empty() && consumer.assignment().empty())
     consumer.assign(both());  // the call under test was unsubscribe()
   bool wokenNow = false;
@@ -129,27 +129,27 @@ void checkWakeup(const CallCase& one, TextConsumer& consumer, bool woken, CaseNo
     wokenNow = true;
   } catch (const KafkaException&) {  // a group error; a wakeup would have come first
   }
-  const bool owed = one.interrupted && !woken;
-  if (owed && !wokenNow) notes.failure("neither the call nor the next one saw the wakeup()");
-  if (!owed && wokenNow) notes.failure("unexpected WakeupException from the next call");
+  const bool owed = callCase.interrupted && !woken;
+  if (owed && !wokenNow) findings.failure("neither the call nor the next one saw the wakeup()");
+  if (!owed && wokenNow) findings.failure("unexpected WakeupException from the next call");
 }
 
-void closeConsumer(const CallCase& one, TextConsumer& consumer, CaseNotes& notes) {
+void closeConsumer(const CallCase& callCase, TextConsumer& consumer, CaseFindings& findings) {
   std::thread waker;
-  if (one.wakeupInClose) {
+  if (callCase.wakeupInClose) {
     waker = std::thread([&] {
-      std::this_thread::sleep_for(one.closeLimit / 2);
+      std::this_thread::sleep_for(callCase.closeLimit / 2);
       consumer.wakeup();
     });
   }
   try {
-    notes.timed(fmt::format("close({})", one.closeLimit.count()), one.closeLimit,
-                [&] { consumer.close(one.closeLimit); });
+    findings.timed(fmt::format("close({})", callCase.closeLimit.count()), callCase.closeLimit,
+                   [&] { consumer.close(callCase.closeLimit); });
   } catch (const WakeupException&) {
-    notes.failure("close() threw WakeupException");
+    findings.failure("close() threw WakeupException");
   } catch (const KafkaException& error) {  // the final commit failed
-    if (!one.inGroup || error.error().code() == ErrorCode::RequestTimedOut)
-      notes.failure(fmt::format("close() threw {}", error.what()));
+    if (!callCase.inGroup || error.error().code() == ErrorCode::RequestTimedOut)
+      findings.failure(fmt::format("close() threw {}", error.what()));
   }
   if (waker.joinable()) waker.join();
 }
@@ -165,24 +165,25 @@ const std::vector<std::string>& consumerCalls() {
   return names;
 }
 
-void runConsumerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
-  TextConsumer consumer(configOf(one, world));
-  if (one.inGroup)
+void runConsumerCase(const CallCase& callCase, CallEnvironment& environment, CaseFindings& findings) {
+  TextConsumer consumer(configOf(callCase, environment));
+  if (callCase.inGroup)
     consumer.subscribe({"calls"});
   else
     consumer.assign(both());
-  if (one.prepared) prepare(consumer);
-  world.setCondition(one.condition, false);
+  if (callCase.prepared) prepare(consumer);
+  environment.setCondition(callCase.condition, false);
   bool woken = false;
   {
-    const Interrupter beside(one, world, [&] {
-      if (one.mutant != Mutant::LostWakeup) consumer.wakeup();
+    const Interrupter beside(callCase, environment, [&] {
+      if (callCase.mutant != Mutant::LostWakeup) consumer.wakeup();
     });
-    if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
-    notes.timed(consumerTable()[one.call].name, one.allowed(), [&] { woken = runCall(one, consumer, notes); });
+    if (callCase.interrupted && callCase.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
+    findings.timed(consumerTable()[callCase.call].name, callCase.allowed(),
+                   [&] { woken = runCall(callCase, consumer, findings); });
   }
-  checkWakeup(one, consumer, woken, notes);
-  closeConsumer(one, consumer, notes);
+  checkWakeup(callCase, consumer, woken, findings);
+  closeConsumer(callCase, consumer, findings);
 }
 
 }  // namespace klamm::chaos

@@ -4,18 +4,18 @@
 
 namespace klamm::chaos {
 
-Interrupter::Interrupter(const CallCase& one, CallWorld& world, std::function<void()> interrupt)
-    : thread_([one, &world, interrupt = std::move(interrupt)] {
+Interrupter::Interrupter(const CallCase& callCase, CallEnvironment& environment, std::function<void()> interrupt)
+    : thread_([callCase, &environment, interrupt = std::move(interrupt)] {
         const TimePoint start = systemClock().now();
         const auto change = [&] {
-          std::this_thread::sleep_until(start + one.changeAfter);
-          world.setCondition(one.condition, true);
+          std::this_thread::sleep_until(start + callCase.changeAfter);
+          environment.setCondition(callCase.condition, true);
         };
-        const bool changes = one.condition >= BrokerCondition::GoesDown;
-        const bool changesFirst = one.changeAfter <= one.interruptAfter;
+        const bool changes = callCase.condition >= BrokerCondition::GoesDown;
+        const bool changesFirst = callCase.changeAfter <= callCase.interruptAfter;
         if (changes && changesFirst) change();
-        if (one.interrupted) {
-          std::this_thread::sleep_until(start + one.interruptAfter);
+        if (callCase.interrupted) {
+          std::this_thread::sleep_until(start + callCase.interruptAfter);
           interrupt();
         }
         if (changes && !changesFirst) change();

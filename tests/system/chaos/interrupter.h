@@ -12,7 +12,7 @@ namespace klamm::chaos {
 /// Threading: created and destroyed by one thread.
 class Interrupter {
  public:
-  Interrupter(const CallCase& one, CallWorld& world, std::function<void()> interrupt);
+  Interrupter(const CallCase& callCase, CallEnvironment& environment, std::function<void()> interrupt);
   ~Interrupter() { thread_.join(); }
   Interrupter(const Interrupter&) = delete;
   Interrupter& operator=(const Interrupter&) = delete;

@@ -35,51 +35,53 @@ void send(TextProducer& producer, Counts& counts, std::string_view topic, std::s
 
 struct ProducerCall {
   std::string name;
-  void (*run)(const CallCase&, TextProducer&, Counts&, CaseNotes&);
+  void (*run)(const CallCase&, TextProducer&, Counts&, CaseFindings&);
 };
 
-void sendToUnknown(const CallCase& one, TextProducer& producer, Counts& counts, CaseNotes& notes) {
-  notes.timed("send() to a topic that is not known", one.allowed(),
-              [&] { send(producer, counts, fmt::format("unknown-{}", one.seed), 10); });
+void sendToUnknown(const CallCase& callCase, TextProducer& producer, Counts& counts, CaseFindings& findings) {
+  findings.timed("send() to a topic that is not known", callCase.allowed(),
+                 [&] { send(producer, counts, fmt::format("unknown-{}", callCase.seed), 10); });
 }
 
 /// Sends until one call has to wait, up to a fixed count. Each call must respect max.block.ms.
-void fillBuffer(const CallCase& one, TextProducer& producer, Counts& counts, CaseNotes& notes) {
+void fillBuffer(const CallCase& callCase, TextProducer& producer, Counts& counts, CaseFindings& findings) {
   for (int n = 0; n < 40; ++n) {
     const TimePoint before = systemClock().now();
-    notes.timed("send() with a full buffer", one.allowed(), [&] { send(producer, counts, "calls", 3000); });
+    findings.timed("send() with a full buffer", callCase.allowed(), [&] { send(producer, counts, "calls", 3000); });
     if (systemClock().now() - before > 50ms) return;
   }
 }
 
-void flushSome(const CallCase& one, TextProducer& producer, Counts& counts, CaseNotes& notes) {
-  for (int n = 0; n < 3; ++n) notes.timed("send()", one.allowed(), [&] { send(producer, counts, "calls", 100); });
-  notes.timed("flush()", one.interrupted ? one.allowed() : one.limit + 50ms,
-              [&] { producer.flush(); });  // bounded by delivery.timeout.ms
+void flushSome(const CallCase& callCase, TextProducer& producer, Counts& counts, CaseFindings& findings) {
+  for (int n = 0; n < 3; ++n)
+    findings.timed("send()", callCase.allowed(), [&] { send(producer, counts, "calls", 100); });
+  findings.timed("flush()", callCase.interrupted ? callCase.allowed() : callCase.limit + 50ms,
+                 [&] { producer.flush(); });  // bounded by delivery.timeout.ms
 }
 
-void closeAtOnce(const CallCase& one, TextProducer& producer, Counts& counts, CaseNotes& notes) {
-  notes.timed("send()", one.allowed(), [&] { send(producer, counts, "calls", 100); });
-  notes.timed("close() during another close()", one.allowed(), [&] { producer.close(one.given()); });
+void closeAtOnce(const CallCase& callCase, TextProducer& producer, Counts& counts, CaseFindings& findings) {
+  findings.timed("send()", callCase.allowed(), [&] { send(producer, counts, "calls", 100); });
+  findings.timed("close() during another close()", callCase.allowed(), [&] { producer.close(callCase.given()); });
 }
 
-void lookUpPartitions(const CallCase& one, TextProducer& producer, Counts&, CaseNotes& notes) {
-  notes.timed("partitionsFor()", one.allowed(), [&] {
+void lookUpPartitions(const CallCase& callCase, TextProducer& producer, Counts&, CaseFindings& findings) {
+  findings.timed("partitionsFor()", callCase.allowed(), [&] {
     try {
-      (void)producer.partitionsFor(one.seed % 2 == 0 ? "calls" : "nowhere");
+      (void)producer.partitionsFor(callCase.seed % 2 == 0 ? "calls" : "nowhere");
     } catch (const TimeoutException&) {
     } catch (const IllegalStateException&) {  // closed
     }
   });
 }
 
-void getFuture(const CallCase& one, TextProducer& producer, Counts&, CaseNotes& notes) {
-  notes.timed("send() and get() of its future", one.interrupted ? one.allowed() : one.limit * 2 + 50ms, [&] {
-    try {
-      (void)producer.send({.topic = "calls", .value = "v"}).get();
-    } catch (const KafkaException&) {
-    }
-  });
+void getFuture(const CallCase& callCase, TextProducer& producer, Counts&, CaseFindings& findings) {
+  findings.timed("send() and get() of its future",
+                 callCase.interrupted ? callCase.allowed() : callCase.limit * 2 + 50ms, [&] {
+                   try {
+                     (void)producer.send({.topic = "calls", .value = "v"}).get();
+                   } catch (const KafkaException&) {
+                   }
+                 });
 }
 
 const std::vector<ProducerCall>& producerTable() {
@@ -92,15 +94,15 @@ const std::vector<ProducerCall>& producerTable() {
   return all;
 }
 
-Config producerConfigOf(const CallCase& one, const CallWorld& world) {
+Config producerConfigOf(const CallCase& callCase, const CallEnvironment& environment) {
   const auto number = [](Millis time) { return std::to_string(time.count()); };
-  Config config{{"bootstrap.servers", world.bootstrap(one.condition)},
+  Config config{{"bootstrap.servers", environment.bootstrap(callCase.condition)},
                 {"linger.ms", "1"},
                 {"buffer.memory", "32768"},
                 {"batch.size", "4096"},
                 {"max.request.size", "32768"}};
-  config.set("max.block.ms", number(one.given())).set("delivery.timeout.ms", number(one.given() + 50ms));
-  return config.set("request.timeout.ms", number(std::max(Millis(50), one.given() / 2)));
+  config.set("max.block.ms", number(callCase.given())).set("delivery.timeout.ms", number(callCase.given() + 50ms));
+  return config.set("request.timeout.ms", number(std::max(Millis(50), callCase.given() / 2)));
 }
 
 }  // namespace
@@ -114,33 +116,34 @@ const std::vector<std::string>& producerCalls() {
   return names;
 }
 
-void runProducerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
+void runProducerCase(const CallCase& callCase, CallEnvironment& environment, CaseFindings& findings) {
   Counts counts;
-  CaseNotes closing(one.slack);
-  auto producer = std::make_unique<TextProducer>(producerConfigOf(one, world));
-  if (one.prepared) {
+  CaseFindings closing(callCase.slack);
+  auto producer = std::make_unique<TextProducer>(producerConfigOf(callCase, environment));
+  if (callCase.prepared) {
     send(*producer, counts, "calls", 10);
     producer->flush();
   }
-  world.setCondition(one.condition, false);
+  environment.setCondition(callCase.condition, false);
   {
-    const Interrupter beside(one, world, [&] {
-      closing.timed(fmt::format("close({}) by another thread", one.closeLimit.count()), one.closeLimit,
-                    [&] { producer->close(one.mutant == Mutant::LateClose ? one.longTimeout : one.closeLimit); });
+    const Interrupter beside(callCase, environment, [&] {
+      closing.timed(fmt::format("close({}) by another thread", callCase.closeLimit.count()), callCase.closeLimit, [&] {
+        producer->close(callCase.mutant == Mutant::LateClose ? callCase.longTimeout : callCase.closeLimit);
+      });
     });
-    if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
-    producerTable()[one.call].run(one, *producer, counts, notes);
+    if (callCase.interrupted && callCase.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
+    producerTable()[callCase.call].run(callCase, *producer, counts, findings);
   }
-  if (one.seed % 3 == 0) {  // otherwise the destructor closes it, within delivery.timeout.ms
-    notes.timed("close() afterwards", one.closeLimit, [&] { producer->close(one.closeLimit); });
+  if (callCase.seed % 3 == 0) {  // otherwise the destructor closes it, within delivery.timeout.ms
+    findings.timed("close() afterwards", callCase.closeLimit, [&] { producer->close(callCase.closeLimit); });
     if (counts.owed != counts.came)
-      notes.failure(
+      findings.failure(
           fmt::format("expected {} callbacks by the end of close(), got {}", counts.owed.load(), counts.came.load()));
   }
-  notes.timed("the destructor", one.interrupted ? Millis(0) : one.limit + 50ms, [&] { producer.reset(); });
+  findings.timed("the destructor", callCase.interrupted ? Millis(0) : callCase.limit + 50ms, [&] { producer.reset(); });
   if (counts.owed != counts.came)
-    notes.failure(fmt::format("expected {} callbacks, got {}", counts.owed.load(), counts.came.load()));
-  notes.add(std::move(closing.report()));
+    findings.failure(fmt::format("expected {} callbacks, got {}", counts.owed.load(), counts.came.load()));
+  findings.add(std::move(closing.report()));
 }
 
 }  // namespace klamm::chaos

@@ -143,7 +143,7 @@ class ReaderThread::Pieces final : public RebalanceListener {
  public:
   Pieces(RunLog& log, std::string name) : log_(log), name_(std::move(name)) {}
   void add(std::int32_t partition, std::int64_t offset, SeenRecord record) {
-    Reading& reading = open_[partition];
+    PartitionRead& reading = open_[partition];
     reading.reader = name_;
     reading.partition = partition;
     reading.records.push_back({offset, record});
@@ -159,7 +159,7 @@ class ReaderThread::Pieces final : public RebalanceListener {
  private:
   RunLog& log_;
   const std::string name_;
-  std::map<std::int32_t, Reading> open_;
+  std::map<std::int32_t, PartitionRead> open_;
 };
 
 ReaderThread::ReaderThread(RunLog& log, std::string name, bool inGroup, std::string bootstrap)
@@ -227,12 +227,12 @@ void ReaderThread::run() {
   pieces->finish(allPartitions(log_.plan));
 }
 
-std::vector<Reading> readBack(const RunPlan& plan, const std::string& bootstrap) {
+std::vector<PartitionRead> readBack(const RunPlan& plan, const std::string& bootstrap) {
   TextConsumer consumer(readerConfig(bootstrap));
   const TopicPartitions partitions = allPartitions(plan);
   consumer.assign(partitions);
   const auto ends = consumer.endOffsets(partitions);
-  std::vector<Reading> readings(partitions.size());
+  std::vector<PartitionRead> readings(partitions.size());
   for (std::size_t p = 0; p < partitions.size(); ++p) readings[p] = {"log", partitions[p].partition};
   const auto isDone = [&] {
     for (const auto& [partition, end] : ends) {

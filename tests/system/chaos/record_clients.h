@@ -37,7 +37,7 @@ class RunLog {
     const MutexLock lock(mutex_);
     history_.completed(id, outcome);
   }
-  void addReading(Reading reading) {
+  void addReading(PartitionRead reading) {
     const MutexLock lock(mutex_);
     history_.addReading(std::move(reading));
   }
@@ -123,6 +123,6 @@ class ReaderThread {
 
 /// Reads the whole topic up to its current end. Passes on the consumer's exceptions, and throws std::runtime_error
 /// after a minute.
-[[nodiscard]] std::vector<Reading> readBack(const RunPlan& plan, const std::string& bootstrap);
+[[nodiscard]] std::vector<PartitionRead> readBack(const RunPlan& plan, const std::string& bootstrap);
 
 }  // namespace klamm::chaos

@@ -22,10 +22,10 @@ class RecordHistory::Checker {
   Checker(const RecordHistory& history, std::size_t limit) : history_(history), limit_(limit) {}
 
   std::vector<Anomaly> check() {
-    for (const Reading& partition : history_.log_) readLog(partition);
+    for (const PartitionRead& partition : history_.log_) readLog(partition);
     checkOutcomes();
     checkCallbackOrder();
-    for (const Reading& reading : history_.readings_) checkReading(reading);
+    for (const PartitionRead& reading : history_.readings_) checkReading(reading);
     return std::move(anomalies_);
   }
 
@@ -36,7 +36,7 @@ class RecordHistory::Checker {
     if (counts_[kind] <= limit_) anomalies_.push_back({kind, fmt::format(text, std::forward<Args>(args)...)});
   }
 
-  void readLog(const Reading& log) {
+  void readLog(const PartitionRead& log) {
     std::map<std::int32_t, std::int64_t> lastOf;  // by producer
     std::int64_t expected = 0;                    // nothing is ever deleted
     for (const auto& [offset, record] : log.records) {
@@ -56,7 +56,7 @@ class RecordHistory::Checker {
       for (const SendOutcome& end : outcome->second) {
         if (end.kind == SendOutcome::Kind::NeverSent) found(AnomalyKind::Invented, "{} was rejected by send()", where);
       }
-      if (const auto [before, isNew] = places_.try_emplace(record.id, Place{log.partition, offset}); !isNew) {
+      if (const auto [before, isNew] = places_.try_emplace(record.id, LogPosition{log.partition, offset}); !isNew) {
         found(AnomalyKind::Duplicated, "{} is also at partition {} offset {}", where, before->second.partition,
               before->second.offset);
         continue;
@@ -99,7 +99,7 @@ class RecordHistory::Checker {
     }
   }
 
-  void checkReading(const Reading& reading) {
+  void checkReading(const PartitionRead& reading) {
     std::int64_t expected = reading.records.empty() ? 0 : reading.records.front().first;
     for (const auto& [offset, record] : reading.records) {
       const std::string where = fmt::format("{}: partition {} offset {}", reading.reader, reading.partition, offset);
@@ -120,7 +120,7 @@ class RecordHistory::Checker {
   const std::size_t limit_;
   std::map<AnomalyKind, std::size_t> counts_;
   std::vector<Anomaly> anomalies_;
-  std::map<RecordId, Place> places_;
+  std::map<RecordId, LogPosition> places_;
   std::map<std::pair<std::int32_t, std::int64_t>, SeenRecord> byOffset_;
 };
 
@@ -134,7 +134,7 @@ std::size_t RecordHistory::ackedCount() const noexcept {
 
 std::size_t RecordHistory::logSize() const noexcept {
   std::size_t size = 0;
-  for (const Reading& reading : log_) size += reading.records.size();
+  for (const PartitionRead& reading : log_) size += reading.records.size();
   return size;
 }
 

@@ -38,7 +38,7 @@ struct SeenRecord {
 };
 
 /// The records that a reader received from one partition, in order. Threading: value type.
-struct Reading {
+struct PartitionRead {
   std::string reader = {};
   std::int32_t partition = 0;
   std::vector<std::pair<std::int64_t, SeenRecord>> records = {};  ///< offset and record
@@ -80,8 +80,8 @@ class RecordHistory {
     outcomes_[id].push_back(outcome);
     completions_.push_back({id, outcome});
   }
-  void addLog(Reading reading) { log_.push_back(std::move(reading)); }
-  void addReading(Reading reading) { readings_.push_back(std::move(reading)); }
+  void addLog(PartitionRead reading) { log_.push_back(std::move(reading)); }
+  void addReading(PartitionRead reading) { readings_.push_back(std::move(reading)); }
 
   /// Returns the anomalies, at most `limit` of each kind.
   [[nodiscard]] std::vector<Anomaly> check(std::size_t limit = 5) const;
@@ -91,7 +91,7 @@ class RecordHistory {
   [[nodiscard]] std::size_t logSize() const noexcept;
 
  private:
-  struct Place {
+  struct LogPosition {
     std::int32_t partition = -1;
     std::int64_t offset = -1;
   };
@@ -99,8 +99,8 @@ class RecordHistory {
 
   std::map<RecordId, std::vector<SendOutcome>> outcomes_;
   std::vector<std::pair<RecordId, SendOutcome>> completions_;  ///< in the order of the callbacks
-  std::vector<Reading> log_;
-  std::vector<Reading> readings_;
+  std::vector<PartitionRead> log_;
+  std::vector<PartitionRead> readings_;
 };
 
 }  // namespace klamm::chaos

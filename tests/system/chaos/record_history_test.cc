@@ -25,7 +25,7 @@ class RecordHistoryTest : public testing::Test {
     RecordHistory history;
     for (std::int64_t n = 0; n < sent_; ++n) history.sent({0, n});
     for (const auto& [id, outcome] : outcomes_) history.completed(id, outcome);
-    for (const Reading& log : logs_) history.addLog(log);
+    for (const PartitionRead& log : logs_) history.addLog(log);
     history.addReading(reading_);
     std::set<AnomalyKind> kinds;
     for (const Anomaly& anomaly : history.check()) kinds.insert(anomaly.kind);
@@ -40,8 +40,8 @@ class RecordHistoryTest : public testing::Test {
 
   std::int64_t sent_ = 10;
   std::vector<std::pair<RecordId, SendOutcome>> outcomes_;
-  std::vector<Reading> logs_{2};
-  Reading reading_;
+  std::vector<PartitionRead> logs_{2};
+  PartitionRead reading_;
 };
 
 TEST_F(RecordHistoryTest, FindsNothingInAGoodRun) { EXPECT_EQ(found(), Kinds{}); }

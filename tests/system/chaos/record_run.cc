@@ -34,27 +34,27 @@ class Run {
     createTopic(plan_, proxy_.address(), 1);
     proxy_.setProfile(plan_.profile);
     workload_ = std::make_unique<Workload>(log_, proxy_.address());
-    playEpisodes();
+    injectFaults();
     healAndCheck();
     return std::move(report_);
   }
 
  private:
-  void playEpisodes() {
+  void injectFaults() {
     const TimePoint start = systemClock().now();
     bool churned = !plan_.groupChurn;
-    for (const Episode& episode : plan_.episodes) {
-      std::this_thread::sleep_until(start + episode.at);
-      play(episode);
+    for (const ScheduledFault& fault : plan_.faults) {
+      std::this_thread::sleep_until(start + fault.at);
+      inject(fault);
       if (!std::exchange(churned, true)) workload_->churn();
     }
     std::this_thread::sleep_until(start + plan_.duration);
     if (!churned) workload_->churn();
   }
 
-  void play(const Episode& episode) {
-    using enum Episode::Kind;
-    switch (episode.kind) {
+  void inject(const ScheduledFault& fault) {
+    using enum ScheduledFault::Kind;
+    switch (fault.kind) {
       case Kill:
       case Outage:
         broker_.kill();
@@ -71,9 +71,9 @@ class Run {
         proxy_.setMode(FaultProxy::Mode::Silent);
         break;
     }
-    if (episode.kind == Outage) proxy_.setMode(FaultProxy::Mode::Refusing);
-    std::this_thread::sleep_for(episode.length);
-    if (episode.kind != Silence) broker_.start();
+    if (fault.kind == Outage) proxy_.setMode(FaultProxy::Mode::Refusing);
+    std::this_thread::sleep_for(fault.length);
+    if (fault.kind != Silence) broker_.start();
     proxy_.setMode(FaultProxy::Mode::Passing);
   }
 

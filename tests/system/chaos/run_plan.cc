@@ -48,17 +48,17 @@ ProducerPlan drawProducer(Random& random) {
   return plan;
 }
 
-std::vector<Episode> drawEpisodes(Random& random, Millis duration) {
-  std::vector<Episode> episodes(1 + random.below(4));
-  using enum Episode::Kind;
-  for (Episode& episode : episodes) {
-    episode.kind = oneOf(random, {Kill, Kill, Kill, Outage, Silence, ResetAll, Restart});
-    episode.at = between(random, 100, duration.count());
-    episode.length = between(random, 20, episode.kind == Silence ? 2500 : 1200);
+std::vector<ScheduledFault> drawFaults(Random& random, Millis duration) {
+  std::vector<ScheduledFault> faults(1 + random.below(4));
+  using enum ScheduledFault::Kind;
+  for (ScheduledFault& fault : faults) {
+    fault.kind = oneOf(random, {Kill, Kill, Kill, Outage, Silence, ResetAll, Restart});
+    fault.at = between(random, 100, duration.count());
+    fault.length = between(random, 20, fault.kind == Silence ? 2500 : 1200);
   }
-  episodes.front().kind = Kill;
-  std::sort(episodes.begin(), episodes.end(), [](const Episode& a, const Episode& b) { return a.at < b.at; });
-  return episodes;
+  faults.front().kind = Kill;
+  std::sort(faults.begin(), faults.end(), [](const ScheduledFault& a, const ScheduledFault& b) { return a.at < b.at; });
+  return faults;
 }
 
 /// A good hash of a few numbers (splitmix64): a record's shape must not depend on the order in which records are made.
@@ -80,7 +80,7 @@ std::string filler(std::size_t size, std::uint64_t seed) {
   return text;
 }
 
-std::string_view nameOf(Episode::Kind kind) {
+std::string_view nameOf(ScheduledFault::Kind kind) {
   static constexpr std::array<std::string_view, 5> kNames{"kill", "outage", "silence", "reset", "restart"};
   return kNames[static_cast<std::size_t>(kind)];
 }
@@ -97,7 +97,7 @@ RunPlan planOf(std::uint64_t seed) {
   plan.profile = drawProfile(*random, seed % 8);
   plan.producers.resize(1 + random->below(3));
   for (ProducerPlan& producer : plan.producers) producer = drawProducer(*random);
-  plan.episodes = drawEpisodes(*random, plan.duration);
+  plan.faults = drawFaults(*random, plan.duration);
   plan.groupMembers = 1 + static_cast<std::int32_t>(random->below(3));
   plan.groupChurn = random->below(2) == 0;
   plan.autoCommit = random->below(2) == 0;
@@ -125,8 +125,8 @@ std::string RunPlan::toString() const {
   }
   text +=
       fmt::format("; group of {}{}{}", groupMembers, groupChurn ? " with churn" : "", autoCommit ? "" : ", commitSync");
-  for (const Episode& episode : episodes)
-    text += fmt::format("; {} at {} for {}", nameOf(episode.kind), episode.at.count(), episode.length.count());
+  for (const ScheduledFault& fault : faults)
+    text += fmt::format("; {} at {} for {}", nameOf(fault.kind), fault.at.count(), fault.length.count());
   return text;
 }
 

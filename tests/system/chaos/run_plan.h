@@ -25,7 +25,7 @@ struct ProducerPlan {
 };
 
 /// A scheduled broker or network fault. Threading: value type.
-struct Episode {
+struct ScheduledFault {
   enum class Kind : std::uint8_t {
     Kill,     ///< kill -9, down for `length`; the proxy still accepts connections
     Outage,   ///< kill -9, and connections are refused until the restart
@@ -46,7 +46,7 @@ struct RunPlan {
   Millis duration{3000};                       ///< how long the producers run
   test::FaultProfile profile = {};
   std::vector<ProducerPlan> producers = {};
-  std::vector<Episode> episodes = {};
+  std::vector<ScheduledFault> faults = {};
   std::int32_t groupMembers = 1;
   bool groupChurn = false;  ///< a member leaves and another one joins in the middle
   bool autoCommit = true;

@@ -10,8 +10,8 @@ namespace {
 TEST(RunPlans, EveryPlanKillsTheBroker) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     const RunPlan plan = planOf(seed);
-    EXPECT_TRUE(std::any_of(plan.episodes.begin(), plan.episodes.end(), [](const Episode& one) {
-      return one.kind == Episode::Kind::Kill;
+    EXPECT_TRUE(std::any_of(plan.faults.begin(), plan.faults.end(), [](const ScheduledFault& scheduled) {
+      return scheduled.kind == ScheduledFault::Kind::Kill;
     })) << seed;
   }
 }

@@ -49,7 +49,7 @@ void Workload::churn() {
 
 void Workload::finish(RunReport& report) {
   for (const auto& producer : producers_) producer->stop();
-  std::vector<Reading> log;
+  std::vector<PartitionRead> log;
   try {
     log = readBack(log_.plan, bootstrap_);
   } catch (const std::exception& error) {
@@ -60,18 +60,18 @@ void Workload::finish(RunReport& report) {
   for (const auto& member : members_) member->stop();
   for (std::string& failure : log_.takeFailures()) report.failures.push_back(std::move(failure));
   RecordHistory history = log_.takeHistory();
-  for (Reading& partition : log) history.addLog(std::move(partition));
+  for (PartitionRead& partition : log) history.addLog(std::move(partition));
   report.anomalies = history.check(std::numeric_limits<std::size_t>::max());
   report.sent = history.sentCount();
   report.acked = history.ackedCount();
   report.inLog = history.logSize();
 }
 
-void Workload::awaitReaders(const std::vector<Reading>& log) {
+void Workload::awaitReaders(const std::vector<PartitionRead>& log) {
   std::size_t total = 0;
-  for (const Reading& partition : log) total += partition.records.size();
+  for (const PartitionRead& partition : log) total += partition.records.size();
   const auto hasReader = [&] {
-    return std::all_of(log.begin(), log.end(), [&](const Reading& partition) {
+    return std::all_of(log.begin(), log.end(), [&](const PartitionRead& partition) {
       return partition.records.empty() || reader_->position(partition.partition) > partition.records.back().first;
     });
   };

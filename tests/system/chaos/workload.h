@@ -28,7 +28,7 @@ class Workload {
 
  private:
   void addMember();
-  void awaitReaders(const std::vector<Reading>& log);
+  void awaitReaders(const std::vector<PartitionRead>& log);
 
   RunLog& log_;
   const std::string bootstrap_;

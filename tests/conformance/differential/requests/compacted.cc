@@ -16,18 +16,18 @@ namespace {
 constexpr std::int64_t kFirstTimestamp = 1'600'000'000'000;
 constexpr int kBatches = 25;
 
-void fill(Peer& kafka, const std::string& topic, Chance chance) {
+void fill(Peer& kafka, const std::string& topic, RandomChoices choices) {
   const auto write = [&](const Buffer& batch) {
     const auto response = kafka.call(produceRequest(kafka, topic, 0, batch), 9);
     if (response.responses.front().partitionResponses.front().errorCode != ErrorCode::None)
       throw std::runtime_error("cannot produce to a compacted topic on Apache Kafka");
   };
   for (int i = 0; i < kBatches; ++i) {
-    std::vector<std::int64_t> times(static_cast<std::size_t>(chance.between(1, 6)));
-    for (std::int64_t& time : times) time = kFirstTimestamp + chance.between(0, 1'000);
+    std::vector<std::int64_t> times(static_cast<std::size_t>(choices.between(1, 6)));
+    for (std::int64_t& time : times) time = kFirstTimestamp + choices.between(0, 1'000);
     std::vector<std::string> keys(times.size());
-    for (std::string& key : keys) key = "key" + std::to_string(chance.between(1, 12));
-    write(makeBatch(times, 10, static_cast<compress::CompressionType>(chance.between(0, 4)), keys));
+    for (std::string& key : keys) key = "key" + std::to_string(choices.between(1, 12));
+    write(makeBatch(times, 10, static_cast<compress::CompressionType>(choices.between(0, 4)), keys));
   }
   // This timestamp is late enough to roll a segment, so that the earlier records can be compacted.
   write(makeBatch({kFirstTimestamp + 1'000'000}, 10, compress::CompressionType::None, {"last"}));
@@ -78,7 +78,7 @@ void makeCompactedLogs(Peer& ours, Peer& kafka) {
   for (int i = 0; i < kCompactedLogs; ++i) {
     createTopic(ours, compactedLog(i), 1, config);
     createTopic(kafka, compactedLog(i), 1, config);
-    fill(kafka, compactedLog(i), Chance(*random));
+    fill(kafka, compactedLog(i), RandomChoices(*random));
   }
   for (int i = 0; i < kCompactedLogs; ++i) awaitCompaction(kafka, compactedLog(i));
   ours.restart([&] {

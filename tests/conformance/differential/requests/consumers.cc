@@ -22,15 +22,15 @@
 namespace klamm::differential {
 namespace {
 
-using Beat = protocol::ConsumerGroupHeartbeatRequest;
-using Described = protocol::ConsumerGroupDescribeResponse::DescribedGroup;
+using HeartbeatRequest = protocol::ConsumerGroupHeartbeatRequest;
+using DescribedGroup = protocol::ConsumerGroupDescribeResponse::DescribedGroup;
 using Words = std::vector<std::string>;
 
 constexpr std::int32_t kLongTimeout = 300'000;
 constexpr std::size_t kGeneratedIdLength = 22;
 constexpr const char* kInvalidPattern = "(";
 
-Described describedGroup(Peer& peer, const std::string& groupId) {
+DescribedGroup describedGroup(Peer& peer, const std::string& groupId) {
   return peer.call(protocol::ConsumerGroupDescribeRequest{.groupIds = {groupId}}, 1).groups.front();
 }
 
@@ -43,8 +43,9 @@ bool hasMember(const Group& group, const Test& passes) {
   return std::any_of(group.members.begin(), group.members.end(), passes);
 }
 
-bool usesPattern(const Described& group) {
-  return hasMember(group, [](const auto& one) { return !one.subscribedTopicRegex.value_or("").empty(); });
+bool usesPattern(const DescribedGroup& group) {
+  return hasMember(group,
+                   [](const auto& groupMember) { return !groupMember.subscribedTopicRegex.value_or("").empty(); });
 }
 
 /// Gives a placeholder to an id that a consumer group has generated.
@@ -62,41 +63,43 @@ void sortPartitions(Peer& peer, Json& assignment) {
 }
 
 /// Which partitions a member claims to own.
-enum class Claim { Assigned, Unchanged, AlsoPrevious, Nothing };
-constexpr std::array<const char*, 4> kClaims = {"its assignment", "null", "also its previous assignment", "nothing"};
+enum class OwnedPartitions { Assigned, Unchanged, AlsoPrevious, Nothing };
+constexpr std::array<const char*, 4> kOwnedPartitionsTexts = {"its assignment", "null", "also its previous assignment",
+                                                              "nothing"};
 
-Peer::Partitions claimed(Peer& peer, const Member& who, Claim claim) {
+Peer::Partitions claimed(Peer& peer, const Member& who, OwnedPartitions claim) {
   Peer::Partitions owned;
-  if (claim == Claim::AlsoPrevious) owned = peer.partitions[who.key("previous")];
-  if (claim != Claim::Nothing) owned.merge(Peer::Partitions(peer.partitions[who.key("assigned")]));
+  if (claim == OwnedPartitions::AlsoPrevious) owned = peer.partitions[who.key("previous")];
+  if (claim != OwnedPartitions::Nothing) owned.merge(Peer::Partitions(peer.partitions[who.key("assigned")]));
   return owned;
 }
 
 // --- ConsumerGroupHeartbeat ------------------------------------------------------------------------------------------
 
 /// A change to an otherwise valid heartbeat.
-struct Flaw {
+struct HeartbeatDefect {
   const char* text = "";
-  void (*apply)(Beat&) = [](Beat&) {};
+  void (*apply)(HeartbeatRequest&) = [](HeartbeatRequest&) {};
 };
 
-const std::vector<Flaw> kFlaws = {
-    {", an empty group id", [](Beat& request) { request.groupId = ""; }},
-    {", a blank member id", [](Beat& request) { request.memberId = " "; }},
-    {", an empty instance id", [](Beat& request) { request.instanceId = ""; }},
-    {", an empty rack", [](Beat& request) { request.rackId = ""; }},
-    {", epoch -3", [](Beat& request) { request.memberEpoch = -3; }},
-    {", no rebalance timeout", [](Beat& request) { request.rebalanceTimeoutMs = -1; }},
-    {", null topics", [](Beat& request) { request.subscribedTopicNames.reset(); }},
-    {", null partitions", [](Beat& request) { request.topicPartitions.reset(); }},
-    {", an unknown partition", [](Beat& request) { request.topicPartitions.emplace().push_back({Uuid{1, 2}, {0}}); }},
-    {", an unknown assignor", [](Beat& request) { request.serverAssignor = "sticky"; }},
-    {", an invalid pattern", [](Beat& request) { request.subscribedTopicRegex = kInvalidPattern; }}};
+const std::vector<HeartbeatDefect> kDefects = {
+    {", an empty group id", [](HeartbeatRequest& request) { request.groupId = ""; }},
+    {", a blank member id", [](HeartbeatRequest& request) { request.memberId = " "; }},
+    {", an empty instance id", [](HeartbeatRequest& request) { request.instanceId = ""; }},
+    {", an empty rack", [](HeartbeatRequest& request) { request.rackId = ""; }},
+    {", epoch -3", [](HeartbeatRequest& request) { request.memberEpoch = -3; }},
+    {", no rebalance timeout", [](HeartbeatRequest& request) { request.rebalanceTimeoutMs = -1; }},
+    {", null topics", [](HeartbeatRequest& request) { request.subscribedTopicNames.reset(); }},
+    {", null partitions", [](HeartbeatRequest& request) { request.topicPartitions.reset(); }},
+    {", an unknown partition",
+     [](HeartbeatRequest& request) { request.topicPartitions.emplace().push_back({Uuid{1, 2}, {0}}); }},
+    {", an unknown assignor", [](HeartbeatRequest& request) { request.serverAssignor = "sticky"; }},
+    {", an invalid pattern", [](HeartbeatRequest& request) { request.subscribedTopicRegex = kInvalidPattern; }}};
 
 /// What a heartbeat will contain. A member that has no epoch joins with every field.
-struct BeatPlan {
+struct HeartbeatPlan {
   Member who = {};
-  Identity identity = Identity::Own;
+  MemberIdentity identity = MemberIdentity::Own;
   std::int16_t version = 1;
   std::optional<std::int32_t> epoch = {};  ///< replaces the member's own
   bool isFull = false;
@@ -104,10 +107,10 @@ struct BeatPlan {
   Words topics = {};
   std::optional<bool> hasPattern = {};
   std::optional<std::string> assignor = {};
-  Claim claim = Claim::Assigned;
+  OwnedPartitions claim = OwnedPartitions::Assigned;
   bool omitsInstance = false;
   bool losesResponse = false;
-  Flaw flaw = {};
+  HeartbeatDefect defect = {};
 
   [[nodiscard]] std::string text() const {
     const char* fields = subscribes ? "subscription" : "fields only to join";
@@ -117,22 +120,23 @@ struct BeatPlan {
     return fmt::format(
         "{} sends ConsumerGroupHeartbeat v{} to {} (epoch {}, {}, topics {}, {}assignor {}, owns {}{}{}){}{}",
         who.text(), version, who.group, epoch ? std::to_string(*epoch) : "as known", fields, topics, patternText,
-        assignor.value_or("null"), kClaims.at(static_cast<std::size_t>(claim)), omitsInstance ? ", no instance id" : "",
-        flaw.text, textOf(identity), losesResponse ? "; the response is lost" : "");
+        assignor.value_or("null"), kOwnedPartitionsTexts.at(static_cast<std::size_t>(claim)),
+        omitsInstance ? ", no instance id" : "", defect.text, textOf(identity),
+        losesResponse ? "; the response is lost" : "");
   }
 };
 
-Beat requestFor(Peer& peer, const BeatPlan& plan) {
+HeartbeatRequest requestFor(Peer& peer, const HeartbeatPlan& plan) {
   const Member& who = plan.who;
-  const bool isKnown = generationOf(peer, who, Identity::Own) > 0;
-  Beat request{.groupId = peer.name(who.group),
-               .memberId = idOf(peer, who, plan.identity),
-               .memberEpoch = plan.epoch.value_or(isKnown ? generationOf(peer, who, plan.identity) : 0)};
+  const bool isKnown = generationOf(peer, who, MemberIdentity::Own) > 0;
+  HeartbeatRequest request{.groupId = peer.name(who.group),
+                           .memberId = idOf(peer, who, plan.identity),
+                           .memberEpoch = plan.epoch.value_or(isKnown ? generationOf(peer, who, plan.identity) : 0)};
   const bool joins = request.memberEpoch == 0;
   // The range assignor orders dynamic members by id, so only static ones may get a random id from version 0.
-  const bool sendsNoId = plan.version == 0 ? who.instance.has_value() : plan.identity == Identity::None;
+  const bool sendsNoId = plan.version == 0 ? who.instance.has_value() : plan.identity == MemberIdentity::None;
   if (request.memberId.empty() && !sendsNoId) request.memberId = who.name;
-  if (joins && plan.identity == Identity::Unknown && !who.instance) request.memberId = who.name;
+  if (joins && plan.identity == MemberIdentity::Unknown && !who.instance) request.memberId = who.name;
   if (joins || !plan.omitsInstance) request.instanceId = who.instance;
   if (joins || plan.isFull) {
     request.rebalanceTimeoutMs = kLongTimeout;
@@ -144,16 +148,16 @@ Beat requestFor(Peer& peer, const BeatPlan& plan) {
     for (const std::string& topic : plan.topics) request.subscribedTopicNames->push_back(peer.name(topic));
     if (plan.hasPattern) request.subscribedTopicRegex = *plan.hasPattern ? peer.name("t[12]") : "";
   }
-  if (joins || plan.claim != Claim::Unchanged) request.topicPartitions.emplace();
+  if (joins || plan.claim != OwnedPartitions::Unchanged) request.topicPartitions.emplace();
   if (!joins && request.topicPartitions)
     for (const auto& [topic, index] : claimed(peer, who, plan.claim))
       request.topicPartitions->push_back({topic, {index}});
-  plan.flaw.apply(request);
+  plan.defect.apply(request);
   if (plan.version == 0) request.subscribedTopicRegex.reset();
   return request;
 }
 
-void learn(Peer& peer, const Member& who, const Beat::Response& response) {
+void learn(Peer& peer, const Member& who, const HeartbeatRequest::Response& response) {
   if (response.errorCode == ErrorCode::None) {
     peer.words[who.key("id")] = response.memberId.value_or("");
     peer.numbers[who.key("generation")] = response.memberEpoch;
@@ -168,7 +172,7 @@ void learn(Peer& peer, const Member& who, const Beat::Response& response) {
 }
 
 /// Returns true if the heartbeat would upgrade a classic group in one of the ways that docs/deviations.md lists.
-bool upgradesDifferently(Peer& peer, const Beat& request) {
+bool upgradesDifferently(Peer& peer, const HeartbeatRequest& request) {
   const auto classic = classicGroup(peer, request.groupId);
   if (classic.members.empty()) return false;
   const bool mayFail = request.subscribedTopicRegex == kInvalidPattern || peer.number("user data", 0) > 0;
@@ -177,33 +181,34 @@ bool upgradesDifferently(Peer& peer, const Beat& request) {
   const std::int64_t rebalances = peer.number("rebalances " + request.groupId, -1);
   if (rebalances == 0 || (rebalances > 0 && classic.groupState != "Stable")) return true;
   // Unless a subscription is added, only our broker completes the classic leader's assignment.
-  return request.subscribedTopicNames.value_or(Words()).empty() || hasMember(classic, [&](const auto& one) {
-           return one.memberId == request.memberId || (request.instanceId && one.groupInstanceId == request.instanceId);
+  return request.subscribedTopicNames.value_or(Words()).empty() || hasMember(classic, [&](const auto& groupMember) {
+           return groupMember.memberId == request.memberId ||
+                  (request.instanceId && groupMember.groupInstanceId == request.instanceId);
          });
 }
 
 /// Returns true for the heartbeats that docs/deviations.md lists.
-bool deviates(Peer& peer, const Described& group, const Beat& request) {
-  const auto isSameStaticMember = [&](const auto& one) {
-    return request.instanceId && one.instanceId == request.instanceId && one.memberId == request.memberId &&
-           one.memberEpoch != -2;
+bool deviates(Peer& peer, const DescribedGroup& group, const HeartbeatRequest& request) {
+  const auto isSameStaticMember = [&](const auto& groupMember) {
+    return request.instanceId && groupMember.instanceId == request.instanceId &&
+           groupMember.memberId == request.memberId && groupMember.memberEpoch != -2;
   };
   return request.memberEpoch == 0 && (hasMember(group, isSameStaticMember) || upgradesDifferently(peer, request));
 }
 
-void sendBeat(Peer& peer, const BeatPlan& plan) {
-  const Beat request = requestFor(peer, plan);
+void sendBeat(Peer& peer, const HeartbeatPlan& plan) {
+  const HeartbeatRequest request = requestFor(peer, plan);
   const std::string groupId = peer.name(plan.who.group);
-  const Described before = describedGroup(peer, groupId);
+  const DescribedGroup before = describedGroup(peer, groupId);
   if (deviates(peer, before, request)) return;
-  peer.send(kControl, request, plan.version, [&peer, plan](const Beat::Response& response, Json& json) {
+  peer.send(kControl, request, plan.version, [&peer, plan](const HeartbeatRequest::Response& response, Json& json) {
     aliasMember(peer, plan.who, response.memberId.value_or(""));
     if (!plan.losesResponse) learn(peer, plan.who, response);
     json.erase("errorMessage");
     sortPartitions(peer, json["assignment"]);
   });
   peer.awaitResponses(kControl);
-  const Described after = describedGroup(peer, groupId);
+  const DescribedGroup after = describedGroup(peer, groupId);
   if (!after.members.empty()) peer.numbers["rebalances " + groupId] = 0;  // classic ones, since it was a consumer group
   // A new pattern is resolved in the background, which raises the group epoch.
   if (usesPattern(before) || !usesPattern(after)) return;
@@ -212,7 +217,7 @@ void sendBeat(Peer& peer, const BeatPlan& plan) {
 
 // --- classic members -------------------------------------------------------------------------------------------------
 
-Buffer subscriptionOf(Peer& peer, const Member& who, const Words& topics, Claim claim, std::int16_t version) {
+Buffer subscriptionOf(Peer& peer, const Member& who, const Words& topics, OwnedPartitions claim, std::int16_t version) {
   protocol::ConsumerProtocolSubscription subscription;
   for (const std::string& topic : topics) subscription.topics.push_back(peer.name(topic));
   for (const char* topic : {"t1", "t2"})
@@ -242,9 +247,13 @@ void planAssignments(Peer& peer, const protocol::JoinGroupResponse& response, bo
 }
 
 /// Returns true if the join would downgrade a group in mid-rebalance: see docs/deviations.md.
-bool downgradesEarly(const Described& group, const Member& who) {
-  const auto isOther = [&](const auto& one) { return one.memberType == 1 && one.instanceId != who.instance; };
-  const auto isReplaced = [&](const auto& one) { return one.memberType == 1 && one.instanceId == who.instance; };
+bool downgradesEarly(const DescribedGroup& group, const Member& who) {
+  const auto isOther = [&](const auto& groupMember) {
+    return groupMember.memberType == 1 && groupMember.instanceId != who.instance;
+  };
+  const auto isReplaced = [&](const auto& groupMember) {
+    return groupMember.memberType == 1 && groupMember.instanceId == who.instance;
+  };
   return who.instance && group.groupState == "Reconciling" && hasMember(group, isReplaced) &&
          !hasMember(group, isOther);
 }
@@ -295,12 +304,12 @@ class ConsumerSteps final : public GroupSteps {
                  awaitMetadata(peer);
                },
                true}};
-    const bool migrates = chance_.percent(65);
+    const bool migrates = choices_.percent(65);
     for (int phase = 0; phase < 4; ++phase) {
       const int percentInMigration = phase % 2 == 0 ? 85 : 30;
       classicPercent_ = migrates ? percentInMigration : 3;
-      for (auto left = chance_.between(5, 20); left > 0; --left) addSteps();
-      if (phase == 1 && chance_.percent(2)) steps_.push_back(restartIfSettled());
+      for (auto left = choices_.between(5, 20); left > 0; --left) addSteps();
+      if (phase == 1 && choices_.percent(2)) steps_.push_back(restartIfStable());
       if (migrates && phase % 2 == 1) addRetreat();
       steps_.push_back(describeConsumers());
     }
@@ -308,7 +317,7 @@ class ConsumerSteps final : public GroupSteps {
   }
 
  private:
-  enum class Theme {
+  enum class Scenario {
     Plain,
     Pattern,       ///< only one, and topics do not change, because Kafka resolves patterns at most every 10 seconds
     TopicChanges,  ///< t2 is deleted and created
@@ -316,16 +325,16 @@ class ConsumerSteps final : public GroupSteps {
   };
 
   void addSteps() {
-    isClassic_ = chance_.percent(classicPercent_);
-    if (chance_.percent(35)) {
+    isClassic_ = choices_.percent(classicPercent_);
+    if (choices_.percent(35)) {
       steps_.push_back(offsetsOrAdmin());
       return;
     }
     if (!isClassic_) {
-      steps_.push_back(stepFor(chance_.percent(10) ? departure(member()) : beat()));
+      steps_.push_back(stepFor(choices_.percent(10) ? departure(member()) : beat()));
       return;
     }
-    const std::size_t kind = chance_.weighted({55, 20, 17, 8});
+    const std::size_t kind = choices_.weighted({55, 20, 17, 8});
     if (kind > 0) {
       if (kind == 1)
         steps_.push_back(sync());
@@ -337,20 +346,20 @@ class ConsumerSteps final : public GroupSteps {
     }
     const Member who = member();
     steps_.push_back(joinOf(who));
-    if (chance_.percent(75)) steps_.push_back(syncOf(who));
+    if (choices_.percent(75)) steps_.push_back(syncOf(who));
   }
 
   /// The members of the new protocol leave, which downgrades the group.
   void addRetreat() {
     for (const char* name : {"a", "b", "s", "r"})
-      if (name != std::string("s") || chance_.percent(50))
+      if (name != std::string("s") || choices_.percent(50))
         steps_.push_back(stepFor({.who = named(name, "g1"), .epoch = -1}));
     steps_.push_back(joinOf(named("d", "g1")));
     steps_.push_back(describe());
   }
 
   /// Kafka forgets the rebalance that follows a downgrade: see docs/deviations.md.
-  static Step restartIfSettled() {
+  static Step restartIfStable() {
     return {restart().text, [](Peer& peer) {
               for (const char* group : {"g1", "g2"})
                 if (classicGroup(peer, peer.name(group)).groupState.ends_with("Rebalance")) return;
@@ -369,7 +378,7 @@ class ConsumerSteps final : public GroupSteps {
   }
 
   Step offsetsOrAdmin() {
-    if (theme_ == Theme::TopicChanges && chance_.percent(12)) return changeTopic();
+    if (scenario_ == Scenario::TopicChanges && choices_.percent(12)) return changeTopic();
     using Kind = Step (ConsumerSteps::*)();
     constexpr std::array<Kind, 9> kKinds = {&ConsumerSteps::commit,
                                             &ConsumerSteps::commitInTransaction,
@@ -380,7 +389,7 @@ class ConsumerSteps final : public GroupSteps {
                                             &ConsumerSteps::deleteConsumerOffsets,
                                             &ConsumerSteps::deleteGroups,
                                             &ConsumerSteps::leave};
-    return (this->*kKinds.at(chance_.weighted({26, 7, 15, 24, 5, 8, 6, 5, 4})))();
+    return (this->*kKinds.at(choices_.weighted({26, 7, 15, 24, 5, 8, 6, 5, 4})))();
   }
 
   static Member named(const std::string& name, std::string group) {
@@ -389,48 +398,49 @@ class ConsumerSteps final : public GroupSteps {
     return chosen;
   }
   Member member() override {
-    const bool isClassic = isClassic_ != chance_.percent(4);
+    const bool isClassic = isClassic_ != choices_.percent(4);
     const std::string name =
-        chance_.oneOf(isClassic ? Words{"c", "c", "c", "e", "d", "d"} : Words{"a", "a", "a", "b", "b", "s", "s", "r"});
+        choices_.oneOf(isClassic ? Words{"c", "c", "c", "e", "d", "d"} : Words{"a", "a", "a", "b", "b", "s", "s", "r"});
     return named(name, group());
   }
-  std::int16_t oldestOffsetsVersion() override { return chance_.percent(80) ? 9 : 1; }
+  std::int16_t oldestOffsetsVersion() override { return choices_.percent(80) ? 9 : 1; }
   std::size_t metadataSize() override { return 4; }  // see docs/deviations.md
 
   Words topicsOf(const Member& who) {
-    if (theme_ == Theme::Uniform) {
+    if (scenario_ == Scenario::Uniform) {
       if (who.name == "a") return {"t1"};
       return {who.name == "b" ? "t2" : "unknown"};
     }
-    return chance_.oneOf<Words>({{"t1"}, {"t1"}, {"t1"}, {"t1"}, {"t2", "t1"}, {"t2", "t1"}, {"t2"}, {"unknown"}, {}});
+    return choices_.oneOf<Words>({{"t1"}, {"t1"}, {"t1"}, {"t1"}, {"t2", "t1"}, {"t2", "t1"}, {"t2"}, {"unknown"}, {}});
   }
-  Claim claim() { return static_cast<Claim>(chance_.weighted({58, 20, 15, 7})); }
+  OwnedPartitions claim() { return static_cast<OwnedPartitions>(choices_.weighted({58, 20, 15, 7})); }
 
-  BeatPlan beat() {
-    BeatPlan plan{
-        .who = member(), .identity = identity(), .version = chance_.version(theme_ == Theme::Pattern ? 1 : 0, 1)};
-    if (chance_.percent(6)) plan.epoch = 0;
-    plan.isFull = chance_.percent(12);
-    plan.subscribes = chance_.percent(12);
+  HeartbeatPlan beat() {
+    HeartbeatPlan plan{.who = member(),
+                       .identity = identity(),
+                       .version = choices_.version(scenario_ == Scenario::Pattern ? 1 : 0, 1)};
+    if (choices_.percent(6)) plan.epoch = 0;
+    plan.isFull = choices_.percent(12);
+    plan.subscribes = choices_.percent(12);
     plan.topics = topicsOf(plan.who);
-    if (theme_ == Theme::Pattern && chance_.percent(70)) plan.hasPattern = chance_.percent(65);
+    if (scenario_ == Scenario::Pattern && choices_.percent(70)) plan.hasPattern = choices_.percent(65);
     // Kafka breaks a tie by hash table order, so a sequence names only one assignor.
-    if (chance_.percent(40)) plan.assignor = theme_ == Theme::Uniform ? "uniform" : "range";
+    if (choices_.percent(40)) plan.assignor = scenario_ == Scenario::Uniform ? "uniform" : "range";
     plan.claim = claim();
-    plan.omitsInstance = chance_.percent(30);
-    plan.losesResponse = chance_.percent(12);
-    if (chance_.percent(8)) plan.flaw = chance_.oneOf(kFlaws);
+    plan.omitsInstance = choices_.percent(30);
+    plan.losesResponse = choices_.percent(12);
+    if (choices_.percent(8)) plan.defect = choices_.oneOf(kDefects);
     return plan;
   }
-  BeatPlan departure(const Member& who) {
+  HeartbeatPlan departure(const Member& who) {
     return {.who = who,
             .identity = identity(),
-            .version = chance_.version(0, 1),
-            .epoch = chance_.percent(who.instance ? 70 : 10) ? -2 : -1,
+            .version = choices_.version(0, 1),
+            .epoch = choices_.percent(who.instance ? 70 : 10) ? -2 : -1,
             .claim = claim(),
-            .omitsInstance = chance_.percent(10)};
+            .omitsInstance = choices_.percent(10)};
   }
-  static Step stepFor(const BeatPlan& plan) {
+  static Step stepFor(const HeartbeatPlan& plan) {
     return {plan.text(), [plan](Peer& peer) { sendBeat(peer, plan); }};
   }
 
@@ -439,26 +449,26 @@ class ConsumerSteps final : public GroupSteps {
   Step commitInTransaction();
   Step changeTopic();
 
-  const Theme theme_ = static_cast<Theme>(chance_.weighted({45, 25, 15, 15}));
+  const Scenario scenario_ = static_cast<Scenario>(choices_.weighted({45, 25, 15, 15}));
   std::uint64_t classicPercent_ = 0;
   bool isClassic_ = false;  ///< the kind of member in the current step
   std::vector<Step> steps_;
 };
 
 Step ConsumerSteps::joinOf(const Member& who) {
-  const bool restarts = who.instance && chance_.percent(30);
-  const std::int16_t version = chance_.version(5, 9);
-  const std::int16_t layout = chance_.version(0, 3);
+  const bool restarts = who.instance && choices_.percent(30);
+  const std::int16_t version = choices_.version(5, 9);
+  const std::int16_t layout = choices_.version(0, 3);
   const Words protocols =
-      std::array<Words, 3>{{{"range"}, {"range", "spread"}, {"other"}}}[chance_.weighted({80, 18, 2})];
-  const std::string type = chance_.percent(98) ? "consumer" : "connect";
+      std::array<Words, 3>{{{"range"}, {"range", "spread"}, {"other"}}}[choices_.weighted({80, 18, 2})];
+  const std::string type = choices_.percent(98) ? "consumer" : "connect";
   const Words topics = topicsOf(who);
-  const Claim owns = claim();
-  const bool hasUserData = chance_.percent(2);
+  const OwnedPartitions owns = claim();
+  const bool hasUserData = choices_.percent(2);
   return {fmt::format("{} joins {} (version {}, type '{}', protocols {}, subscription v{}, topics {}, owns {}{}){}",
                       who.text(), who.group, version, type, protocols, layout, topics,
-                      kClaims.at(static_cast<std::size_t>(owns)), hasUserData ? ", assigns user data" : "",
-                      restarts ? " after a restart" : ""),
+                      kOwnedPartitionsTexts.at(static_cast<std::size_t>(owns)),
+                      hasUserData ? ", assigns user data" : "", restarts ? " after a restart" : ""),
           [=](Peer& peer) {
             if (peer.isBusy(who.name)) return;
             protocol::JoinGroupRequest request{.groupId = peer.name(who.group),
@@ -467,13 +477,14 @@ Step ConsumerSteps::joinOf(const Member& who) {
                                                .memberId = restarts ? "" : who.id(peer),
                                                .groupInstanceId = who.instance,
                                                .protocolType = type};
-            const Described before = describedGroup(peer, request.groupId);
+            const DescribedGroup before = describedGroup(peer, request.groupId);
             if (downgradesEarly(before, who)) return;
-            if (before.groupState == "Empty") request.memberId = "";              // see docs/deviations.md
-            const Claim claims = before.members.empty() ? Claim::Nothing : owns;  // only our upgrade honours a claim
+            if (before.groupState == "Empty") request.memberId = "";  // see docs/deviations.md
+            const OwnedPartitions claims =
+                before.members.empty() ? OwnedPartitions::Nothing : owns;  // only our upgrade honours a claim
             for (const std::string& name : protocols)
               request.protocols.push_back({name, subscriptionOf(peer, who, topics, claims, layout)});
-            const auto look = [&peer, who, hasUserData](const protocol::JoinGroupResponse& response, Json& json) {
+            const auto hook = [&peer, who, hasUserData](const protocol::JoinGroupResponse& response, Json& json) {
               aliasMember(peer, who, response.memberId);
               learn(peer, who, response, json);
               planAssignments(peer, response, hasUserData);
@@ -483,20 +494,20 @@ Step ConsumerSteps::joinOf(const Member& who) {
             };
             peer.words["sent " + who.name] = "join";
             if (request.memberId.empty() && !who.instance) {
-              peer.send(who.name, request, version, look);
+              peer.send(who.name, request, version, hook);
               peer.awaitResponses(who.name);
               // A consumer group accepts any id, and a random one would decide the member's range.
               if (who.id(peer).size() == kGeneratedIdLength) peer.words[who.key("id")] = who.name;
               request.memberId = who.id(peer);
             }
-            peer.send(who.name, request, version, look);
+            peer.send(who.name, request, version, hook);
           }};
 }
 
 Step ConsumerSteps::describeConsumers() {
-  const protocol::ConsumerGroupDescribeRequest plan{.groupIds = {chance_.percent(95) ? group() : ""},
-                                                    .includeAuthorizedOperations = chance_.percent(30)};
-  const std::int16_t version = chance_.version(0, 1);
+  const protocol::ConsumerGroupDescribeRequest plan{.groupIds = {choices_.percent(95) ? group() : ""},
+                                                    .includeAuthorizedOperations = choices_.percent(30)};
+  const std::int16_t version = choices_.version(0, 1);
   return {fmt::format("a tool describes consumer group '{}' (version {})", plan.groupIds.front(), version),
           [=](Peer& peer) {
             auto request = plan;
@@ -515,12 +526,12 @@ Step ConsumerSteps::describeConsumers() {
 
 Step ConsumerSteps::commitInTransaction() {
   const Member who = member();
-  const Identity how = identity();
-  const std::int16_t version = chance_.version(2, 6);
-  const bool asMember = version >= 3 && chance_.percent(85);
-  const auto partition = static_cast<std::int32_t>(chance_.between(0, 1));
-  const std::int64_t offset = chance_.between(0, 50);
-  const bool commits = chance_.percent(70);
+  const MemberIdentity how = identity();
+  const std::int16_t version = choices_.version(2, 6);
+  const bool asMember = version >= 3 && choices_.percent(85);
+  const auto partition = static_cast<std::int32_t>(choices_.between(0, 1));
+  const std::int64_t offset = choices_.between(0, 50);
+  const bool commits = choices_.percent(70);
   return {
       fmt::format("a producer sends offset {} of t1-{} to {} for {} (version {}) and {}{}", offset, partition,
                   who.group, asMember ? who.text() : "no member", version, commits ? "commits" : "aborts", textOf(how)),
@@ -542,7 +553,7 @@ Step ConsumerSteps::commitInTransaction() {
 }
 
 Step ConsumerSteps::changeTopic() {
-  const auto partitions = static_cast<std::int32_t>(chance_.between(0, 3));
+  const auto partitions = static_cast<std::int32_t>(choices_.between(0, 3));
   return {partitions == 0 ? "t2 is deleted" : fmt::format("t2 is created again with {} partitions", partitions + 1),
           [=](Peer& peer) {
             deleteTopic(peer, "t2");

@@ -51,7 +51,8 @@ void awaitCoordinators(Peer& peer) {
   for (int i = 0; i < kMaxTries; ++i) {
     (void)peer.call(find, 4);
     const auto groups = peer.call(describe, 5).groups;
-    if (std::all_of(groups.begin(), groups.end(), [](const auto& one) { return one.errorCode == ErrorCode::None; }))
+    if (std::all_of(groups.begin(), groups.end(),
+                    [](const auto& described) { return described.errorCode == ErrorCode::None; }))
       return;
     ::usleep(10'000);
   }
@@ -100,34 +101,34 @@ Peer::Partitions readAssignment(Peer& peer, const Buffer& bytes, Json& json) {
 
 }  // namespace
 
-std::string textOf(Identity identity) {
+std::string textOf(MemberIdentity identity) {
   switch (identity) {
-    case Identity::Own:
+    case MemberIdentity::Own:
       return "";
-    case Identity::None:
+    case MemberIdentity::None:
       return ", without a member id";
-    case Identity::Unknown:
+    case MemberIdentity::Unknown:
       return ", under an id that nobody has";
-    case Identity::OldGeneration:
+    case MemberIdentity::OldGeneration:
       return ", in the generation before";
-    case Identity::NextGeneration:
+    case MemberIdentity::NextGeneration:
       return ", in the generation after";
-    case Identity::NoGeneration:
+    case MemberIdentity::NoGeneration:
       return ", in generation -1";
   }
   return "";
 }
 
-std::string idOf(const Peer& peer, const Member& member, Identity identity) {
-  if (identity == Identity::None) return "";
-  return identity == Identity::Unknown ? "stranger" : member.id(peer);
+std::string idOf(const Peer& peer, const Member& member, MemberIdentity identity) {
+  if (identity == MemberIdentity::None) return "";
+  return identity == MemberIdentity::Unknown ? "stranger" : member.id(peer);
 }
 
-std::int32_t generationOf(const Peer& peer, const Member& member, Identity identity) {
+std::int32_t generationOf(const Peer& peer, const Member& member, MemberIdentity identity) {
   const auto generation = static_cast<std::int32_t>(peer.number(member.key("generation"), -1));
-  if (identity == Identity::NoGeneration) return -1;
-  if (identity == Identity::NextGeneration) return generation + 1;
-  if (identity == Identity::OldGeneration) return generation - 1;
+  if (identity == MemberIdentity::NoGeneration) return -1;
+  if (identity == MemberIdentity::NextGeneration) return generation + 1;
+  if (identity == MemberIdentity::OldGeneration) return generation - 1;
   return generation;
 }
 
@@ -147,8 +148,8 @@ std::vector<Step> GroupSteps::make() {
                              createTopic(peer, "t2", 2);
                            },
                            true}};
-  const std::int64_t count = chance_.between(10, 40);
-  const bool restarts = chance_.percent(2);
+  const std::int64_t count = choices_.between(10, 40);
+  const bool restarts = choices_.percent(2);
   while (static_cast<std::int64_t>(steps.size()) <= count) {
     if (restarts && static_cast<std::int64_t>(steps.size()) == count / 2) steps.push_back(restart());
     steps.push_back(next());
@@ -162,20 +163,20 @@ Step GroupSteps::next() {
                                            &GroupSteps::leave,         &GroupSteps::commit,   &GroupSteps::fetch,
                                            &GroupSteps::deleteOffsets, &GroupSteps::describe, &GroupSteps::list,
                                            &GroupSteps::deleteGroups};
-  return (this->*kKinds.at(chance_.weighted({32, 20, 8, 7, 9, 8, 3, 6, 4, 3})))();
+  return (this->*kKinds.at(choices_.weighted({32, 20, 8, 7, 9, 8, 3, 6, 4, 3})))();
 }
 
 Member GroupSteps::member() {
-  const std::string name = chance_.oneOf<std::string>({"a", "a", "b", "b", "c", "d"});
+  const std::string name = choices_.oneOf<std::string>({"a", "a", "b", "b", "c", "d"});
   Member chosen{.group = group(), .name = name};
-  if (name == "d" || (name == "c" && chance_.percent(50))) chosen.instance = "static-" + name;
+  if (name == "d" || (name == "c" && choices_.percent(50))) chosen.instance = "static-" + name;
   return chosen;
 }
 
-Identity GroupSteps::identity() {
-  if (chance_.percent(80)) return Identity::Own;
-  return chance_.oneOf<Identity>(
-      {Identity::None, Identity::Unknown, Identity::OldGeneration, Identity::NextGeneration, Identity::NoGeneration});
+MemberIdentity GroupSteps::identity() {
+  if (choices_.percent(80)) return MemberIdentity::Own;
+  return choices_.oneOf<MemberIdentity>({MemberIdentity::None, MemberIdentity::Unknown, MemberIdentity::OldGeneration,
+                                         MemberIdentity::NextGeneration, MemberIdentity::NoGeneration});
 }
 
 void learn(Peer& peer, const Member& member, const protocol::JoinGroupResponse& response, Json& json) {
@@ -189,23 +190,24 @@ void learn(Peer& peer, const Member& member, const protocol::JoinGroupResponse& 
   peer.words[leaderOf(response.generationId)] = response.leader;
   json["leaderBefore"] = peer.word(leaderOf(response.generationId - 1));
   std::string members;
-  for (const auto& one : response.members) members += one.memberId + "\n";
+  for (const auto& joined : response.members) members += joined.memberId + "\n";
   if (!members.empty()) peer.words["members " + member.group] = members;
   peer.sort(json["members"]);
 }
 
 Step GroupSteps::join() {
   const Member who = member();
-  const Identity identity = chance_.percent(93)
-                                ? Identity::Own
-                                : chance_.oneOf<Identity>({Identity::None, Identity::None, Identity::Unknown});
-  const std::int16_t version = chance_.version(who.instance ? 5 : 0, 9);
+  const MemberIdentity identity =
+      choices_.percent(93)
+          ? MemberIdentity::Own
+          : choices_.oneOf<MemberIdentity>({MemberIdentity::None, MemberIdentity::None, MemberIdentity::Unknown});
+  const std::int16_t version = choices_.version(who.instance ? 5 : 0, 9);
   // Kafka breaks ties by hash table order, which is alphabetical for these names.
-  const auto protocols = chance_.oneOf<std::vector<std::string>>(
+  const auto protocols = choices_.oneOf<std::vector<std::string>>(
       {{"range"}, {"range"}, {"range", "spread"}, {"spread", "range"}, {"range", "roundrobin"}, {"spread"}, {}});
-  const std::string type = chance_.percent(95) ? "consumer" : chance_.oneOf<std::string>({"connect", ""});
-  const std::int32_t session = chance_.percent(97) ? 300'000 : 1;
-  const std::string topic = chance_.oneOf<std::string>({"t1", "t1", "t1", "t1", "t1", "t2", ""});
+  const std::string type = choices_.percent(95) ? "consumer" : choices_.oneOf<std::string>({"connect", ""});
+  const std::int32_t session = choices_.percent(97) ? 300'000 : 1;
+  const std::string topic = choices_.oneOf<std::string>({"t1", "t1", "t1", "t1", "t1", "t2", ""});
   return {fmt::format("{} joins {} (version {}, type '{}', protocols [{}], session {} ms, reads {}){}", who.text(),
                       who.group, version, type, fmt::join(protocols, ", "), session, topic.empty() ? "nothing" : topic,
                       textOf(identity)),
@@ -233,10 +235,10 @@ Step GroupSteps::join() {
 Step GroupSteps::sync() { return syncOf(member()); }
 
 Step GroupSteps::syncOf(const Member& who) {
-  const Identity how = identity();
-  const std::int16_t version = chance_.version(who.instance ? 3 : 0, 5);
-  const std::string protocol = chance_.percent(90) ? "" : chance_.oneOf<std::string>({"range", "other"});
-  const bool assigns = chance_.percent(90);
+  const MemberIdentity how = identity();
+  const std::int16_t version = choices_.version(who.instance ? 3 : 0, 5);
+  const std::string protocol = choices_.percent(90) ? "" : choices_.oneOf<std::string>({"range", "other"});
+  const bool assigns = choices_.percent(90);
   return {
       fmt::format("{} syncs in {} (version {}{}{}){}", who.text(), who.group, version,
                   protocol.empty() ? "" : ", protocol " + protocol, assigns ? "" : ", no assignments", textOf(how)),
@@ -271,8 +273,8 @@ Step GroupSteps::syncOf(const Member& who) {
 
 Step GroupSteps::heartbeat() {
   const Member who = member();
-  const Identity how = identity();
-  const std::int16_t version = chance_.version(who.instance ? 3 : 0, 4);
+  const MemberIdentity how = identity();
+  const std::int16_t version = choices_.version(who.instance ? 3 : 0, 4);
   return {fmt::format("{} sends a heartbeat to {} (version {}){}", who.text(), who.group, version, textOf(how)),
           [=](Peer& peer) {
             protocol::HeartbeatRequest request;
@@ -286,9 +288,9 @@ Step GroupSteps::heartbeat() {
 
 Step GroupSteps::leave() {
   const Member who = member();
-  const Identity how = identity();
-  const std::int16_t version = chance_.version(who.instance ? 3 : 0, 5);
-  const bool another = version >= 3 && chance_.percent(20);
+  const MemberIdentity how = identity();
+  const std::int16_t version = choices_.version(who.instance ? 3 : 0, 5);
+  const bool another = version >= 3 && choices_.percent(20);
   return {fmt::format("{} leaves {} (version {}){}{}", who.text(), who.group, version, textOf(how),
                       another ? ", and is removed with it static member d" : ""),
           [=](Peer& peer) {
@@ -308,13 +310,13 @@ Step GroupSteps::leave() {
 
 Step GroupSteps::commit() {
   const Member who = member();
-  const bool alone = chance_.percent(30);
-  const Identity how = identity();
+  const bool alone = choices_.percent(30);
+  const MemberIdentity how = identity();
   const std::int16_t version =
-      chance_.version(std::max<std::int16_t>(who.instance && !alone ? 7 : 2, oldestOffsetsVersion()), 10);
-  const std::string topic = chance_.oneOf<std::string>({"t1", "t1", "t2", "unknown"});
-  const auto partition = static_cast<std::int32_t>(chance_.between(0, 2));
-  const std::int64_t offset = chance_.between(-1, 50);
+      choices_.version(std::max<std::int16_t>(who.instance && !alone ? 7 : 2, oldestOffsetsVersion()), 10);
+  const std::string topic = choices_.oneOf<std::string>({"t1", "t1", "t2", "unknown"});
+  const auto partition = static_cast<std::int32_t>(choices_.between(0, 2));
+  const std::int64_t offset = choices_.between(-1, 50);
   const std::size_t note = metadataSize();
   return {fmt::format("{} commits offset {} of {}-{} to {} (version {}, {} bytes of metadata){}",
                       alone ? "a tool" : who.text(), offset, topic, partition, who.group, version, note,
@@ -343,10 +345,10 @@ Step GroupSteps::commit() {
 
 Step GroupSteps::fetch() {
   const Member who = member();
-  const std::int16_t version = chance_.version(oldestOffsetsVersion(), 10);
-  const bool all = version >= 2 && chance_.percent(50);
-  const bool asMember = version >= 9 && chance_.percent(50);
-  const std::string topic = chance_.oneOf<std::string>({"t1", "t2", "unknown"});
+  const std::int16_t version = choices_.version(oldestOffsetsVersion(), 10);
+  const bool all = version >= 2 && choices_.percent(50);
+  const bool asMember = version >= 9 && choices_.percent(50);
+  const std::string topic = choices_.oneOf<std::string>({"t1", "t2", "unknown"});
   return {fmt::format("{} fetches the offsets of {} in {} (version {})", asMember ? who.text() : "a tool",
                       all ? "everything" : topic, who.group, version),
           [=](Peer& peer) {
@@ -361,14 +363,14 @@ Step GroupSteps::fetch() {
               auto& group = request.groups.emplace_back();
               group.groupId = peer.name(who.group);
               if (asMember) group.memberId = who.id(peer);
-              if (asMember) group.memberEpoch = generationOf(peer, who, Identity::Own);
+              if (asMember) group.memberEpoch = generationOf(peer, who, MemberIdentity::Own);
               group.topics.reset();
               if (!all) group.topics.emplace().push_back({peer.name(topic), topicId(peer, topic), partitions});
             }
             peer.send(kControl, request, version, [&peer, all](const protocol::OffsetFetchResponse&, Json& json) {
               if (!all) return;
               Json& topics = json.contains("groups") ? json["groups"][0]["topics"] : json["topics"];
-              for (Json& one : topics) peer.sort(one["partitions"]);
+              for (Json& topicJson : topics) peer.sort(topicJson["partitions"]);
               peer.sort(topics);
             });
           }};
@@ -376,7 +378,7 @@ Step GroupSteps::fetch() {
 
 Step GroupSteps::deleteOffsets() {
   const std::string from = group();
-  const std::string topic = chance_.oneOf<std::string>({"t1", "t2", "unknown"});
+  const std::string topic = choices_.oneOf<std::string>({"t1", "t2", "unknown"});
   return {fmt::format("a tool deletes the offsets of {} in {}", topic, from), [=](Peer& peer) {
             protocol::OffsetDeleteRequest request;
             request.groupId = peer.name(from);
@@ -387,9 +389,9 @@ Step GroupSteps::deleteOffsets() {
 }
 
 Step GroupSteps::describe() {
-  const std::string which = chance_.percent(90) ? group() : "unknown";
-  const std::int16_t version = chance_.version(0, 6);
-  const bool operations = version >= 3 && chance_.percent(30);
+  const std::string which = choices_.percent(90) ? group() : "unknown";
+  const std::int16_t version = choices_.version(0, 6);
+  const bool operations = version >= 3 && choices_.percent(30);
   return {fmt::format("a tool describes {} (version {}{})", which, version, operations ? ", with operations" : ""),
           [=](Peer& peer) {
             protocol::DescribeGroupsRequest request;
@@ -412,15 +414,15 @@ Step GroupSteps::describe() {
 }
 
 Step GroupSteps::list() {
-  const std::int16_t version = chance_.version(0, 5);
+  const std::int16_t version = choices_.version(0, 5);
   std::vector<std::string> states;
   std::vector<std::string> types;
-  if (version >= 4 && chance_.percent(60))
-    states = {chance_.oneOf<std::string>(
+  if (version >= 4 && choices_.percent(60))
+    states = {choices_.oneOf<std::string>(
                   {"Stable", "stable", "Empty", "PreparingRebalance", "Dead", "nonsense", "Assigning", "reconciling"}),
               "CompletingRebalance"};
-  if (version >= 5 && chance_.percent(60))
-    types = {chance_.oneOf<std::string>({"classic", "Classic", "consumer", "share", "nonsense"})};
+  if (version >= 5 && choices_.percent(60))
+    types = {choices_.oneOf<std::string>({"classic", "Classic", "consumer", "share", "nonsense"})};
   return {fmt::format("a tool lists groups (version {}, states {}, types {})", version, states, types),
           [=](Peer& peer) {
             protocol::ListGroupsRequest request;
@@ -428,8 +430,8 @@ Step GroupSteps::list() {
             request.typesFilter = types;
             peer.send(kControl, request, version, [&peer](const protocol::ListGroupsResponse&, Json& json) {
               Json ours = Json::array();
-              for (const Json& one : json["groups"])
-                if (one["groupId"].get<std::string>().starts_with(peer.prefix())) ours.push_back(one);
+              for (const Json& listed : json["groups"])
+                if (listed["groupId"].get<std::string>().starts_with(peer.prefix())) ours.push_back(listed);
               peer.sort(ours);
               json["groups"] = ours;
             });
@@ -437,8 +439,8 @@ Step GroupSteps::list() {
 }
 
 Step GroupSteps::deleteGroups() {
-  const std::string which = chance_.percent(80) ? group() : "unknown";
-  const std::int16_t version = chance_.version(0, 2);
+  const std::string which = choices_.percent(80) ? group() : "unknown";
+  const std::int16_t version = choices_.version(0, 2);
   return {fmt::format("a tool deletes {} (version {})", which, version), [=](Peer& peer) {
             protocol::DeleteGroupsRequest request;
             request.groupsNames = {peer.name(which)};

@@ -30,18 +30,18 @@ struct Member {
 };
 
 /// Which id a request carries, and which generation or member epoch.
-enum class Identity { Own, None, Unknown, OldGeneration, NextGeneration, NoGeneration };
+enum class MemberIdentity { Own, None, Unknown, OldGeneration, NextGeneration, NoGeneration };
 
-[[nodiscard]] std::string textOf(Identity identity);
-[[nodiscard]] std::string idOf(const Peer& peer, const Member& member, Identity identity);
-[[nodiscard]] std::int32_t generationOf(const Peer& peer, const Member& member, Identity identity);
+[[nodiscard]] std::string textOf(MemberIdentity identity);
+[[nodiscard]] std::string idOf(const Peer& peer, const Member& member, MemberIdentity identity);
+[[nodiscard]] std::int32_t generationOf(const Peer& peer, const Member& member, MemberIdentity identity);
 /// Updates the member from the response, as a client would.
 void learn(Peer& peer, const Member& member, const protocol::JoinGroupResponse& response, Json& json);
 
 /// Generates the steps of one sequence. Threading: one thread.
 class GroupSteps {
  public:
-  explicit GroupSteps(Random& random) : chance_(random) {}
+  explicit GroupSteps(Random& random) : choices_(random) {}
   virtual ~GroupSteps() = default;
 
   [[nodiscard]] virtual std::vector<Step> make();
@@ -51,9 +51,9 @@ class GroupSteps {
   /// Returns the lowest version for the next OffsetCommit or OffsetFetch.
   virtual std::int16_t oldestOffsetsVersion() { return 1; }
   /// Returns the size of the next commit's metadata.
-  virtual std::size_t metadataSize() { return chance_.percent(95) ? 4 : 5'000; }
-  std::string group() { return chance_.percent(93) ? "g1" : "g2"; }
-  Identity identity();
+  virtual std::size_t metadataSize() { return choices_.percent(95) ? 4 : 5'000; }
+  std::string group() { return choices_.percent(93) ? "g1" : "g2"; }
+  MemberIdentity identity();
 
   /// Restarts the broker. Members keep their state. Waiting requests get no response.
   static Step restart();
@@ -70,7 +70,7 @@ class GroupSteps {
   Step list();
   Step deleteGroups();
 
-  Chance chance_;
+  RandomChoices choices_;
 
  private:
   Step next();

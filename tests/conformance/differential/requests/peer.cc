@@ -77,7 +77,7 @@ void Peer::beginStep(std::size_t step) {
 }
 
 void Peer::sendFrame(const std::string& connection, const BufferChain& frame, std::function<Json(const Buffer&)> read) {
-  Line& line = lines_[connection];
+  ClientConnection& line = lines_[connection];
   if (!line.connection) line.connection = connect();
   line.pending.push_back({nextLabel(), std::move(read)});
   (void)line.connection->sendChain(frame);  // reading the response detects a closed connection
@@ -106,7 +106,7 @@ void Peer::pollUntil(const std::string& what, const std::function<bool()>& holds
   }
 }
 
-void Peer::receiveOn(Line& line) {
+void Peer::receiveOn(ClientConnection& line) {
   while (!line.pending.empty()) {
     const auto [end, frame] = line.connection->receive(Duration::zero());
     if (end == Socket::End::Silence) return;
@@ -132,14 +132,14 @@ void Peer::receive(int millis) {
     if (!line.pending.empty()) receiveOn(line);
 }
 
-std::set<Peer::Label> Peer::waiting() const {
-  std::set<Label> labels;
+std::set<Peer::RequestId> Peer::waiting() const {
+  std::set<RequestId> labels;
   for (const auto& [name, line] : lines_)
     for (const Pending& pending : line.pending) labels.insert(pending.label);
   return labels;
 }
 
-std::map<Peer::Label, Json> Peer::takeResponses() {
+std::map<Peer::RequestId, Json> Peer::takeResponses() {
   for (auto& [label, response] : responses_) symbolise(response);
   return std::exchange(responses_, {});
 }

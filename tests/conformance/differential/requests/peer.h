@@ -53,18 +53,19 @@ class Peer {
   [[nodiscard]] std::int64_t number(const std::string& key, std::int64_t otherwise) const;
 
   template <class Request>
-  using Look = std::function<void(const typename Request::Response&, Json&)>;
+  using ResponseHook = std::function<void(const typename Request::Response&, Json&)>;
 
   /// Sends a request whose response is compared. The response may arrive during a later step. `hook` receives the
   /// response and its JSON form, and may modify the JSON. The connection's name is the client id.
   template <class Request>
-  void send(const std::string& connection, const Request& request, std::int16_t version, Look<Request> look = {}) {
+  void send(const std::string& connection, const Request& request, std::int16_t version,
+            ResponseHook<Request> hook = {}) {
     auto frame = protocol::encodeRequest(request, version, 0, connection);
     if (!frame) throw std::runtime_error("cannot encode: " + frame.error().message());
-    sendFrame(connection, *frame, [version, look = std::move(look)](const Buffer& bytes) {
+    sendFrame(connection, *frame, [version, hook = std::move(hook)](const Buffer& bytes) {
       const auto response = decode<Request>(bytes, version);
       Json printed = Json::parse(protocol::toJson(response, version));
-      if (look) look(response, printed);
+      if (hook) hook(response, printed);
       return printed;
     });
   }
@@ -96,10 +97,10 @@ class Peer {
   /// Reads the available responses, waiting up to `millis` for the first.
   void receive(int millis);
   /// Identifies a request by its step and its index within that step.
-  using Label = std::pair<std::size_t, std::size_t>;
-  [[nodiscard]] std::set<Label> waiting() const;
+  using RequestId = std::pair<std::size_t, std::size_t>;
+  [[nodiscard]] std::set<RequestId> waiting() const;
   /// Returns the responses since the last call, with placeholders for this broker's ids.
-  [[nodiscard]] std::map<Label, Json> takeResponses();
+  [[nodiscard]] std::map<RequestId, Json> takeResponses();
   /// In responses, replaces every string that equals `actual` with `symbol`.
   void alias(const std::string& actual, const std::string& symbol) { aliases_[actual] = symbol; }
   /// Replaces this broker's ids with placeholders.
@@ -109,10 +110,10 @@ class Peer {
 
  private:
   struct Pending {
-    Label label;
+    RequestId label;
     std::function<Json(const Buffer&)> read;
   };
-  struct Line {
+  struct ClientConnection {
     std::optional<test::Socket> connection;
     std::deque<Pending> pending;
   };
@@ -125,20 +126,20 @@ class Peer {
     if (!decoded) throw std::runtime_error("bad response: " + decoded.error().message());
     return std::move(*decoded);
   }
-  [[nodiscard]] Label nextLabel() { return {step_, count_++}; }
+  [[nodiscard]] RequestId nextLabel() { return {step_, count_++}; }
   void sendFrame(const std::string& connection, const BufferChain& frame, std::function<Json(const Buffer&)> read);
   /// Connects and waits until the broker reads from the connection, so that other connections cannot overtake it.
   [[nodiscard]] test::Socket connect() const;
   [[nodiscard]] Buffer exchange(const std::string& connection, const BufferChain& frame);
-  void receiveOn(Line& line);
+  void receiveOn(ClientConnection& line);
   [[nodiscard]] std::string symbolised(std::string text);
 
   const Broker& broker_;
   const std::string prefix_;
-  std::map<std::string, Line> lines_;
+  std::map<std::string, ClientConnection> lines_;
   std::size_t step_ = 0;
   std::size_t count_ = 0;
-  std::map<Label, Json> responses_;
+  std::map<RequestId, Json> responses_;
   std::map<std::string, std::string> aliases_;
   std::map<std::string, std::size_t> memberIds_;  ///< in the order in which they were seen
 };

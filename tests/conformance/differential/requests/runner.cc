@@ -9,12 +9,12 @@
 namespace klamm::differential {
 namespace {
 
-constexpr auto kSettleTimeout = std::chrono::seconds(10);
+constexpr auto kPendingResponseTimeout = std::chrono::seconds(10);
 
 /// Reads until both peers have answered the same requests. Gives up after a few seconds if one is holding a response
 /// back.
-void settle(const Suite& suite, Peer& ours, Peer& kafka) {
-  const TimePoint deadline = systemClock().now() + kSettleTimeout;
+void awaitResponses(const Suite& suite, Peer& ours, Peer& kafka) {
+  const TimePoint deadline = systemClock().now() + kPendingResponseTimeout;
   bool passed = false;  // true if the barrier left the pending requests unchanged
   while (systemClock().now() < deadline) {
     const auto before = ours.waiting();
@@ -33,13 +33,13 @@ void settle(const Suite& suite, Peer& ours, Peer& kafka) {
   }
 }
 
-std::string printed(const std::map<Peer::Label, Json>& responses, const Peer::Label& label) {
+std::string printed(const std::map<Peer::RequestId, Json>& responses, const Peer::RequestId& label) {
   const auto found = responses.find(label);
   return found == responses.end() ? "no response yet" : found->second.dump();
 }
 
-Verdict checkResponse(const Suite& suite, const std::map<Peer::Label, Json>& ours,
-                      const std::map<Peer::Label, Json>& kafkas, const Peer::Label& label) {
+Verdict checkResponse(const Suite& suite, const std::map<Peer::RequestId, Json>& ours,
+                      const std::map<Peer::RequestId, Json>& kafkas, const Peer::RequestId& label) {
   const auto our = ours.find(label);
   const auto their = kafkas.find(label);
   if (our == ours.end() || their == kafkas.end()) return Verdict::Different;
@@ -60,15 +60,15 @@ Outcome Runner::run(const Suite& suite, const std::vector<Step>& steps) {
       peer->beginStep(i);
       steps[i].run(*peer);
     }
-    settle(suite, ours, kafka);
+    awaitResponses(suite, ours, kafka);
     ++outcome.steps;
     const auto our = ours.takeResponses();
     const auto their = kafka.takeResponses();
-    std::set<Peer::Label> labels;
+    std::set<Peer::RequestId> labels;
     for (const auto* responses : {&our, &their})
       for (const auto& [label, response] : *responses) labels.insert(label);
     outcome.responses += labels.size();
-    for (const Peer::Label& label : labels) {
+    for (const Peer::RequestId& label : labels) {
       const Verdict verdict = checkResponse(suite, our, their, label);
       if (verdict == Verdict::Same) continue;
       decided = verdict != Verdict::Undecided;

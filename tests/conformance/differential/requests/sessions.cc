@@ -17,15 +17,15 @@ namespace {
 
 constexpr std::int32_t kUnlimited = 1 << 20;  ///< more bytes than any sequence writes
 
-struct Place {
+struct FetchedPartition {
   std::string topic = {};
   std::int32_t partition = 0;
   [[nodiscard]] std::string text() const { return topic + "-" + std::to_string(partition); }
 };
 
 /// One partition entry in a Fetch request.
-struct Wanted {
-  Place place = {};
+struct FetchEntry {
+  FetchedPartition place = {};
   std::int64_t offset = -1;  ///< -1: the session's current position
   std::int32_t maxBytes = kUnlimited;
   std::int32_t currentLeaderEpoch = -1;
@@ -47,8 +47,8 @@ struct FetchPlan {
   std::string session = {};
   Kind kind = Kind::Incremental;
   std::int16_t version = 12;
-  std::vector<Wanted> wanted = {};
-  std::vector<Place> forgotten = {};
+  std::vector<FetchEntry> wanted = {};
+  std::vector<FetchedPartition> forgotten = {};
   std::int32_t maxBytes = kUnlimited;
   std::int8_t isolation = 0;
 
@@ -61,8 +61,8 @@ struct FetchPlan {
     std::string text = fmt::format("session {} {} (version {}", session, kinds.at(kind), version);
     if (maxBytes != kUnlimited) text += fmt::format(", {} bytes", maxBytes);
     text += isolation == 1 ? ", read_committed)" : ")";
-    for (const Wanted& one : wanted) text += "; " + one.text();
-    for (const Place& one : forgotten) text += "; forgets " + one.text();
+    for (const FetchEntry& entry : wanted) text += "; " + entry.text();
+    for (const FetchedPartition& entry : forgotten) text += "; forgets " + entry.text();
     return text;
   }
 };
@@ -91,18 +91,18 @@ protocol::FetchRequest requestOf(const FetchPlan& plan, const Peer& peer) {
   if (plan.kind == Kind::Full) request.sessionEpoch = 0;
   if (plan.kind == Kind::Last) request.sessionEpoch = -1;
   if (plan.kind == Kind::WrongEpoch) request.sessionEpoch = epoch + 2;
-  for (const Wanted& one : plan.wanted) {
-    auto& out = topicIn(request.topics, peer, one.place.topic).partitions.emplace_back();
-    out.partition = one.place.partition;
+  for (const FetchEntry& entry : plan.wanted) {
+    auto& out = topicIn(request.topics, peer, entry.place.topic).partitions.emplace_back();
+    out.partition = entry.place.partition;
     out.fetchOffset =
-        one.offset >= 0 ? one.offset : peer.number("position " + plan.session + " " + one.place.text(), 0);
-    out.partitionMaxBytes = one.maxBytes;
-    out.currentLeaderEpoch = one.currentLeaderEpoch;
-    if (plan.version >= 12) out.lastFetchedEpoch = one.lastFetchedEpoch;
+        entry.offset >= 0 ? entry.offset : peer.number("position " + plan.session + " " + entry.place.text(), 0);
+    out.partitionMaxBytes = entry.maxBytes;
+    out.currentLeaderEpoch = entry.currentLeaderEpoch;
+    if (plan.version >= 12) out.lastFetchedEpoch = entry.lastFetchedEpoch;
   }
   if (request.sessionEpoch > 0)
-    for (const Place& one : plan.forgotten)
-      topicIn(request.forgottenTopicsData, peer, one.topic).partitions.push_back(one.partition);
+    for (const FetchedPartition& entry : plan.forgotten)
+      topicIn(request.forgottenTopicsData, peer, entry.topic).partitions.push_back(entry.partition);
   return request;
 }
 
@@ -192,7 +192,7 @@ void createKept(Peer& peer, const std::string& word) {
 /// Generates the steps of one sequence.
 class SessionSteps {
  public:
-  explicit SessionSteps(Random& random) : chance_(random) {}
+  explicit SessionSteps(Random& random) : choices_(random) {}
 
   [[nodiscard]] std::vector<Step> make() {
     std::vector<Step> steps{{"topics t1 with 3 partitions and t2 with 1",
@@ -201,10 +201,10 @@ class SessionSteps {
                                createKept(peer, "t2");
                              },
                              true}};
-    const std::int64_t count = chance_.between(8, 30);
-    version_ = chance_.version(7, 18);
+    const std::int64_t count = choices_.between(8, 30);
+    version_ = choices_.version(7, 18);
     while (static_cast<std::int64_t>(steps.size()) <= count) {
-      switch (chance_.weighted({60, 28, 7, 3})) {
+      switch (choices_.weighted({60, 28, 7, 3})) {
         case 0:
           steps.push_back(fetch());
           break;
@@ -222,34 +222,34 @@ class SessionSteps {
   }
 
  private:
-  Place place() {
-    const std::string topic = chance_.oneOf<std::string>({"t1", "t1", "t1", "t2"});
-    return {topic, topic == "t2" ? 0 : static_cast<std::int32_t>(chance_.between(0, 2))};
+  FetchedPartition place() {
+    const std::string topic = choices_.oneOf<std::string>({"t1", "t1", "t1", "t2"});
+    return {topic, topic == "t2" ? 0 : static_cast<std::int32_t>(choices_.between(0, 2))};
   }
 
-  Wanted wanted() {
-    Wanted one{.place = place()};
-    if (chance_.percent(3)) one.place.partition = 7;
-    if (chance_.percent(20)) one.offset = chance_.between(0, 12);
-    if (chance_.percent(20)) one.maxBytes = static_cast<std::int32_t>(chance_.between(0, 1'500));
-    if (chance_.percent(15)) one.currentLeaderEpoch = chance_.percent(80) ? 0 : 3;
-    if (chance_.percent(15)) one.lastFetchedEpoch = chance_.percent(80) ? 0 : 3;
-    return one;
+  FetchEntry wanted() {
+    FetchEntry entry{.place = place()};
+    if (choices_.percent(3)) entry.place.partition = 7;
+    if (choices_.percent(20)) entry.offset = choices_.between(0, 12);
+    if (choices_.percent(20)) entry.maxBytes = static_cast<std::int32_t>(choices_.between(0, 1'500));
+    if (choices_.percent(15)) entry.currentLeaderEpoch = choices_.percent(80) ? 0 : 3;
+    if (choices_.percent(15)) entry.lastFetchedEpoch = choices_.percent(80) ? 0 : 3;
+    return entry;
   }
 
   Step fetch() {
-    FetchPlan plan{.session = chance_.oneOf<std::string>({"A", "A", "A", "B"})};
+    FetchPlan plan{.session = choices_.oneOf<std::string>({"A", "A", "A", "B"})};
     constexpr std::array kinds{Kind::Incremental, Kind::Full, Kind::Last, Kind::WrongEpoch, Kind::UnknownSession};
-    plan.kind = kinds[chance_.weighted({80, 10, 3, 4, 3})];
+    plan.kind = kinds[choices_.weighted({80, 10, 3, 4, 3})];
     // Keep a session on one side of v12. From v12 on it tracks last fetched epochs, and older responses cannot report a
     // diverging epoch.
     plan.version = version_;
-    if (!chance_.percent(90)) plan.version = version_ < 12 ? chance_.version(7, 11) : chance_.version(12, 18);
-    const std::int64_t count = chance_.between(0, plan.kind == Kind::Incremental ? 2 : 4);
+    if (!choices_.percent(90)) plan.version = version_ < 12 ? choices_.version(7, 11) : choices_.version(12, 18);
+    const std::int64_t count = choices_.between(0, plan.kind == Kind::Incremental ? 2 : 4);
     for (std::int64_t i = 0; i < count; ++i) plan.wanted.push_back(wanted());
-    if (chance_.percent(15)) plan.forgotten.push_back(place());
-    if (chance_.percent(15)) plan.maxBytes = static_cast<std::int32_t>(chance_.between(0, 2'000));
-    plan.isolation = chance_.percent(20) ? 1 : 0;
+    if (choices_.percent(15)) plan.forgotten.push_back(place());
+    if (choices_.percent(15)) plan.maxBytes = static_cast<std::int32_t>(choices_.between(0, 2'000));
+    plan.isolation = choices_.percent(20) ? 1 : 0;
     return {plan.text(), [plan](Peer& peer) {
               peer.send("consumer", requestOf(plan, peer), plan.version,
                         [&peer, plan](const protocol::FetchResponse& response, Json& json) {
@@ -259,17 +259,17 @@ class SessionSteps {
   }
 
   Step write() {
-    const Place where = place();
-    const auto count = static_cast<std::size_t>(chance_.between(1, 4));
-    const auto size = static_cast<std::size_t>(chance_.between(1, 400));
+    const FetchedPartition where = place();
+    const auto count = static_cast<std::size_t>(choices_.between(1, 4));
+    const auto size = static_cast<std::size_t>(choices_.between(1, 400));
     return {fmt::format("{} records of {} bytes are written to {}", count, size, where.text()), [=](Peer& peer) {
               produce(peer, where.topic, where.partition, makeBatch(std::vector<std::int64_t>(count, 1'000), size), 9);
             }};
   }
 
   Step cut() {
-    const Place where = place();
-    const std::int64_t offset = chance_.between(-1, 8);
+    const FetchedPartition where = place();
+    const std::int64_t offset = choices_.between(-1, 8);
     return {fmt::format("records of {} below {} are deleted", where.text(), offset), [=](Peer& peer) {
               protocol::DeleteRecordsRequest request;
               request.timeoutMs = 10'000;
@@ -280,15 +280,15 @@ class SessionSteps {
   }
 
   Step deleteOrCreate() {
-    const std::string topic = chance_.oneOf<std::string>({"t1", "t2"});
-    if (chance_.percent(50)) return {"topic " + topic + " is deleted", [=](Peer& peer) { deleteTopic(peer, topic); }};
+    const std::string topic = choices_.oneOf<std::string>({"t1", "t2"});
+    if (choices_.percent(50)) return {"topic " + topic + " is deleted", [=](Peer& peer) { deleteTopic(peer, topic); }};
     return {"topic " + topic + " is deleted and made again", [=](Peer& peer) {
               deleteTopic(peer, topic);
               createKept(peer, topic);
             }};
   }
 
-  Chance chance_;
+  RandomChoices choices_;
   std::int16_t version_ = 12;
 };
 
@@ -299,8 +299,8 @@ Verdict checkLimited(const Json& ours, const Json& kafkas) {
   if (ours.value("isAnyOrder", false)) return Verdict::Undecided;
   const auto withRecords = [](const Json& response) {
     std::set<std::string> partitions;
-    for (const Json& one : response["responses"])
-      if (!one["records"].empty()) partitions.insert(one.dump());
+    for (const Json& entry : response["responses"])
+      if (!entry["records"].empty()) partitions.insert(entry.dump());
     return partitions;
   };
   const auto our = withRecords(ours);

@@ -12,7 +12,7 @@ namespace klamm::differential {
 namespace {
 
 namespace config = broker::config;
-using Family = std::vector<SettingKey>;
+using RelatedKeys = std::vector<SettingKey>;
 using Values = std::vector<std::string>;
 using namespace config_ranges;
 
@@ -23,14 +23,14 @@ constexpr config::ConfigRow kGroupRows[] = {
 #undef KLAMM_GROUP
 };
 
-void addKey(Family& family, ResourceType resource, const config::ConfigRow& row) {
+void addKey(RelatedKeys& family, ResourceType resource, const config::ConfigRow& row) {
   family.push_back({resource, row});
   if (const auto* synonym = config::findBrokerRow(row.synonym)) family.push_back({kBrokerResource, *synonym});
 }
 
 /// Returns one family for each key, with the broker key that gives its default.
-std::vector<Family> singleKeys() {
-  std::vector<Family> families;
+std::vector<RelatedKeys> singleKeys() {
+  std::vector<RelatedKeys> families;
   for (const auto& row : config::topicRows()) addKey(families.emplace_back(), kTopicResource, row);
   for (const auto& row : kGroupRows) addKey(families.emplace_back(), kGroupResource, row);
   for (const auto& row : config::kThrottleRates) addKey(families.emplace_back(), kBrokerResource, row);
@@ -42,8 +42,8 @@ std::vector<Family> singleKeys() {
   return families;
 }
 
-Family familyOf(const Values& names) {
-  Family family;
+RelatedKeys familyOf(const Values& names) {
+  RelatedKeys family;
   for (const std::string& name : names) {
     if (const auto* row = config::findTopicRow(name)) addKey(family, kTopicResource, *row);
     if (const auto* row = config::detail::findRow(kGroupRows, name)) addKey(family, kGroupResource, *row);
@@ -52,19 +52,19 @@ Family familyOf(const Values& names) {
   return family;
 }
 
-Values integersFor(const ConfigSpec& spec, Chance& chance) {
-  if (chance.percent(15))
+Values integersFor(const ConfigSpec& spec, RandomChoices& choices) {
+  if (choices.percent(15))
     return {"1.0", "1e3", "0x10", "1_000", "--1", "+-1", "-", "2147483648", "9223372036854775808", "-2147483649"};
   Values values{"0", "-0", "-1", "-2", "-3", "1", "+2", "007", "2147483647", "-2147483648"};
   if (spec.type == ConfigType::Long) values.insert(values.end(), {"9223372036854775807", "-9223372036854775808"});
   for (const double limit : {spec.range.min, spec.range.max})
     for (const int step : {-1, 0, 0, 1})
       if (std::isfinite(limit)) values.push_back(std::to_string(static_cast<std::int64_t>(limit) + step));
-  if (chance.percent(65)) return values;
+  if (choices.percent(65)) return values;
   // The limits that other keys set.
   const auto limit =
-      chance.oneOf<std::int64_t>({10, 500, 4000, 5000, 15'000, 45'000, 60'000, 300'000, 1 << 20, 1 << 21});
-  return {std::to_string(limit + chance.between(-1, 1))};
+      choices.oneOf<std::int64_t>({10, 500, 4000, 5000, 15'000, 45'000, 60'000, 300'000, 1 << 20, 1 << 21});
+  return {std::to_string(limit + choices.between(-1, 1))};
 }
 
 Values wordsFor(const ConfigSpec& spec) {
@@ -77,18 +77,18 @@ Values wordsFor(const ConfigSpec& spec) {
   return spec.range.choices.empty() ? Values{"a", "b", "sticky", "__a", "*"} : splitList(spec.range.choices);
 }
 
-std::string listFor(const ConfigSpec& spec, Chance& chance) {
-  std::string list = chance.oneOf(wordsFor(spec));
-  while (chance.percent(35))
-    list += chance.oneOf<const char*>({",", ",", ",", ",", " , ", ",,"}) + chance.oneOf(wordsFor(spec));
-  return chance.percent(5) ? list + "," : list;
+std::string listFor(const ConfigSpec& spec, RandomChoices& choices) {
+  std::string list = choices.oneOf(wordsFor(spec));
+  while (choices.percent(35))
+    list += choices.oneOf<const char*>({",", ",", ",", ",", " , ", ",,"}) + choices.oneOf(wordsFor(spec));
+  return choices.percent(5) ? list + "," : list;
 }
 
 }  // namespace
 
-std::vector<SettingKey> relatedKeys(Chance& chance) {
-  static const std::vector<Family> kSingle = singleKeys();
-  static const std::vector<Family> kRelated{
+std::vector<SettingKey> relatedKeys(RandomChoices& choices) {
+  static const std::vector<RelatedKeys> kSingle = singleKeys();
+  static const std::vector<RelatedKeys> kRelated{
       familyOf({"cleanup.policy"}),
       familyOf({"cleanup.policy", "leader.replication.throttled.replicas"}),
       familyOf({"min.compaction.lag.ms", "max.compaction.lag.ms"}),
@@ -100,22 +100,22 @@ std::vector<SettingKey> relatedKeys(Chance& chance) {
       familyOf({"consumer.session.timeout.ms", "consumer.heartbeat.interval.ms", "consumer.assignment.interval.ms"}),
       familyOf({"share.session.timeout.ms", "share.heartbeat.interval.ms"}),
       familyOf({"streams.session.timeout.ms", "streams.heartbeat.interval.ms"})};
-  return chance.oneOf(chance.percent(30) ? kRelated : kSingle);
+  return choices.oneOf(choices.percent(30) ? kRelated : kSingle);
 }
 
-std::string edgeValue(const ConfigSpec& spec, Chance& chance) {
-  if (chance.percent(spec.type == ConfigType::List ? 15 : 6)) return chance.oneOf<const char*>({"", "", " ", "null"});
+std::string edgeValue(const ConfigSpec& spec, RandomChoices& choices) {
+  if (choices.percent(spec.type == ConfigType::List ? 15 : 6)) return choices.oneOf<const char*>({"", "", " ", "null"});
   std::string value;
   if (spec.type == ConfigType::Int || spec.type == ConfigType::Long || spec.type == ConfigType::Short)
-    value = chance.oneOf(integersFor(spec, chance));
+    value = choices.oneOf(integersFor(spec, choices));
   else if (spec.type == ConfigType::Double)
-    value = chance.oneOf<const char*>({"0", "-0.0", "1", "1.0000001", "-1", "-2", ".5", "+0.25", "1e-5", "1e7",
-                                       "1.7976931348623157E308", "NaN", "-NaN", "nan", "Infinity", "-Infinity", "inf",
-                                       "0,5"});
+    value = choices.oneOf<const char*>({"0", "-0.0", "1", "1.0000001", "-1", "-2", ".5", "+0.25", "1e-5", "1e7",
+                                        "1.7976931348623157E308", "NaN", "-NaN", "nan", "Infinity", "-Infinity", "inf",
+                                        "0,5"});
   else
-    value = spec.type == ConfigType::List ? listFor(spec, chance) : chance.oneOf(wordsFor(spec));
-  if (chance.percent(5)) value.front() = static_cast<char>(std::toupper(value.front()));
-  return chance.percent(10) ? fmt::format(" {}\t", value) : value;
+    value = spec.type == ConfigType::List ? listFor(spec, choices) : choices.oneOf(wordsFor(spec));
+  if (choices.percent(5)) value.front() = static_cast<char>(std::toupper(value.front()));
+  return choices.percent(10) ? fmt::format(" {}\t", value) : value;
 }
 
 }  // namespace klamm::differential

@@ -20,8 +20,8 @@ struct SettingKey {
 };
 
 /// Returns a few keys that inherit from each other or limit each other. Any dynamic key can be among them.
-[[nodiscard]] std::vector<SettingKey> relatedKeys(Chance& chance);
+[[nodiscard]] std::vector<SettingKey> relatedKeys(RandomChoices& choices);
 /// Returns a value at or beyond a limit of the key's type or range, or a valid one in an odd spelling.
-[[nodiscard]] std::string edgeValue(const ConfigSpec& spec, Chance& chance);
+[[nodiscard]] std::string edgeValue(const ConfigSpec& spec, RandomChoices& choices);
 
 }  // namespace klamm::differential

@@ -20,15 +20,15 @@
 namespace klamm::differential {
 namespace {
 
-using Incremental = protocol::IncrementalAlterConfigsRequest;
-using Edit = Incremental::AlterableConfig;
+using IncrementalRequest = protocol::IncrementalAlterConfigsRequest;
+using Edit = IncrementalRequest::AlterableConfig;
 using Names = std::vector<std::string>;
 
 constexpr std::string_view kOurBroker = "klamm-broker";
 constexpr std::int8_t kDefaultSource = 5;
 
 enum Operation : std::int8_t { kSet, kDelete, kAppend, kSubtract };
-enum class Api { Incremental, Legacy, Create };
+enum class Api { IncrementalRequest, Legacy, Create };
 
 struct Resource {
   ResourceType type = kTopicResource;
@@ -37,7 +37,7 @@ struct Resource {
 };
 
 struct Change {
-  Api api = Api::Incremental;
+  Api api = Api::IncrementalRequest;
   Resource resource = {};
   std::vector<Edit> edits = {};
   bool isOnlyValidated = false;
@@ -79,10 +79,10 @@ Verdict checkVerdicts(const Json& ours, const Json& kafkas) {
 
 /// Klamm has lower defaults for two keys of consumer groups and of share groups.
 void dropOwnDefaults(std::vector<protocol::DescribeConfigsResponse::DescribeConfigsSynonym>& synonyms) {
-  std::erase_if(synonyms, [](const auto& one) {
-    return one.source == kDefaultSource &&
-           containsAny(one.name, {"consumer.assignment.interval", "consumer.heartbeat.interval",
-                                  "share.assignment.interval", "share.heartbeat.interval"});
+  std::erase_if(synonyms, [](const auto& synonym) {
+    return synonym.source == kDefaultSource &&
+           containsAny(synonym.name, {"consumer.assignment.interval", "consumer.heartbeat.interval",
+                                      "share.assignment.interval", "share.heartbeat.interval"});
   });
 }
 
@@ -96,7 +96,7 @@ Request requestFor(const Peer& peer, const Change& change, bool validateOnly) {
   resource.resourceType = change.resource.type;
   resource.resourceName = change.resource.name(peer);
   for (const Edit& edit : change.edits) {
-    if constexpr (std::is_same_v<Request, Incremental>)
+    if constexpr (std::is_same_v<Request, IncrementalRequest>)
       resource.configs.push_back(edit);
     else
       resource.configs.push_back({.name = edit.name, .value = edit.value});
@@ -109,8 +109,8 @@ std::pair<ErrorCode, std::string> submit(Peer& peer, const Change& change, bool 
   const auto verdictOf = [](const auto& result) {
     return std::pair(result.errorCode, result.errorMessage.value_or(""));
   };
-  if (change.api == Api::Incremental)
-    return verdictOf(peer.call(requestFor<Incremental>(peer, change, validateOnly), 1).responses.at(0));
+  if (change.api == Api::IncrementalRequest)
+    return verdictOf(peer.call(requestFor<IncrementalRequest>(peer, change, validateOnly), 1).responses.at(0));
   if (change.api == Api::Legacy)
     return verdictOf(
         peer.call(requestFor<protocol::AlterConfigsRequest>(peer, change, validateOnly), 2).responses.at(0));
@@ -178,7 +178,7 @@ void noteSettings(Peer& peer, const Names& keys) {
 /// Removes the brokers' dynamic settings. Kafka checks each step, so overrides first lift its rules between keys.
 void resetBrokers(Peer& peer) {
   if (!peer.numbers.contains("changed brokers")) return;
-  const Change steps[] = {{Api::Incremental,
+  const Change steps[] = {{Api::IncrementalRequest,
                            {kBrokerResource, "1"},
                            {{"log.local.retention.ms", kSet, "-2"},
                             {"log.local.retention.bytes", kSet, "-2"},
@@ -225,9 +225,9 @@ std::string textOf(const Change& change) {
 /// Makes the steps of one sequence. Threading: one thread.
 class SettingsSequence {
  public:
-  explicit SettingsSequence(Random& random) : chance_(random) {
+  explicit SettingsSequence(Random& random) : choices_(random) {
     while (keys_.size() < 6)
-      for (const SettingKey& key : relatedKeys(chance_)) keys_.push_back(key);
+      for (const SettingKey& key : relatedKeys(choices_)) keys_.push_back(key);
     // The two brokers have different listeners, and different files.
     for (const SettingKey& key : keys_)
       if (!containsAny(key.spec.name, {"listeners", "protocol.map", "log.retention.hours"}))
@@ -236,8 +236,8 @@ class SettingsSequence {
 
   std::vector<Step> steps() && {
     steps_.push_back({"create the topic t", [](Peer& peer) { createTopic(peer, "t", 1); }, true});
-    for (std::int64_t count = chance_.between(10, 40); count > 0; --count) add(nextChange());
-    if (chance_.percent(10)) {
+    for (std::int64_t count = choices_.between(10, 40); count > 0; --count) add(nextChange());
+    if (choices_.percent(10)) {
       steps_.push_back({"restart klamm-broker", [names = names_](Peer& peer) {
                           if (peer.broker() == kOurBroker) peer.restart();
                           awaitTopic(peer, "t");
@@ -250,27 +250,27 @@ class SettingsSequence {
 
  private:
   Change nextChange() {
-    const SettingKey first = chance_.oneOf(keys_);
+    const SettingKey first = choices_.oneOf(keys_);
     const bool ofTopic = first.resource == kTopicResource;
-    Change change{.api = static_cast<Api>(chance_.weighted({80, 10, ofTopic ? 10U : 0U})),
+    Change change{.api = static_cast<Api>(choices_.weighted({80, 10, ofTopic ? 10U : 0U})),
                   .resource = {first.resource, "g"}};
-    if (ofTopic) change.resource.word = chance_.percent(2) ? "missing" : "t";
-    if (first.resource == kBrokerResource) change.resource.word = chance_.percent(50) ? "1" : "";
+    if (ofTopic) change.resource.word = choices_.percent(2) ? "missing" : "t";
+    if (first.resource == kBrokerResource) change.resource.word = choices_.percent(50) ? "1" : "";
     addEdit(change, first.spec);
-    while (chance_.percent(45)) {
-      const SettingKey other = chance_.oneOf(keys_);
+    while (choices_.percent(45)) {
+      const SettingKey other = choices_.oneOf(keys_);
       const bool isNew = std::ranges::count(change.edits, other.spec.name, &Edit::name) == 0;
-      if (other.resource == first.resource && (isNew || chance_.percent(10))) addEdit(change, other.spec);
+      if (other.resource == first.resource && (isNew || choices_.percent(10))) addEdit(change, other.spec);
     }
-    if (change.api == Api::Legacy && change.resource.word.empty() && chance_.percent(80))
+    if (change.api == Api::Legacy && change.resource.word.empty() && choices_.percent(80))
       change.edits.push_back({"min.insync.replicas", kSet, "1"});
     return change;
   }
 
   void addEdit(Change& change, const ConfigSpec& spec) {
     const std::uint64_t forList = spec.type == ConfigType::List ? 40 : 2;
-    const auto operation = change.api == Api::Incremental ? chance_.weighted({70, 15, forList, forList}) : 0;
-    Edit edit{std::string(spec.name), static_cast<std::int8_t>(operation), edgeValue(spec, chance_)};
+    const auto operation = change.api == Api::IncrementalRequest ? choices_.weighted({70, 15, forList, forList}) : 0;
+    Edit edit{std::string(spec.name), static_cast<std::int8_t>(operation), edgeValue(spec, choices_)};
     const bool isUntidy = containsAny("," + *edit.value + ",", {" ", ",,"});
     // The lowest level at which the key may be set. Only cleanup.policy has another name on brokers.
     int& lowest =
@@ -285,7 +285,7 @@ class SettingsSequence {
     }
     // Kafka divides by this number. Once the JVM has compiled that code, the exception has no message.
     change.mayDiffer |= edit.name == "log.cleaner.threads" && operation == kSet && parseDecimal<int>(*edit.value) == 0;
-    if (chance_.percent(operation == kDelete ? 70 : 2)) edit.value.reset();
+    if (choices_.percent(operation == kDelete ? 70 : 2)) edit.value.reset();
     change.isOnlyValidated |= change.api == Api::Create || change.mayDiffer || endangersKafka(edit);
     change.edits.push_back(std::move(edit));
   }
@@ -319,7 +319,7 @@ class SettingsSequence {
                       }});
   }
 
-  Chance chance_;
+  RandomChoices choices_;
   std::vector<SettingKey> keys_;
   Names names_;                   ///< the keys to describe
   std::set<std::string> untidy_;  ///< keys that may hold blanks or empty entries

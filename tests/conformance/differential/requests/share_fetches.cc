@@ -248,24 +248,24 @@ void toggleTransaction(Peer& peer, std::size_t records, bool commits) {
 
 class ShareFetchSteps {
  public:
-  explicit ShareFetchSteps(Random& random) : chance_(random) {}
+  explicit ShareFetchSteps(Random& random) : choices_(random) {}
 
   [[nodiscard]] std::vector<Step> make() {
     const std::map<std::string, std::string> settings = {
         // With a limit of 2, only our broker isolates last deliveries: see docs/deviations.md.
-        {"share.delivery.count.limit", std::to_string(fetchesHaveNoLimits() ? 10 : chance_.between(3, 6))},
-        {"share.isolation.level", theme_ == Theme::ReadCommitted ? "read_committed" : "read_uncommitted"},
-        {"share.partition.max.record.locks", theme_ == Theme::FewLocks ? "100" : "2000"},
+        {"share.delivery.count.limit", std::to_string(fetchesHaveNoLimits() ? 10 : choices_.between(3, 6))},
+        {"share.isolation.level", scenario_ == Scenario::ReadCommitted ? "read_committed" : "read_uncommitted"},
+        {"share.partition.max.record.locks", scenario_ == Scenario::FewLocks ? "100" : "2000"},
         {"share.record.lock.duration.ms", "60000"},
-        {"share.renew.acknowledge.enable", chance_.percent(80) ? "true" : "false"}};
+        {"share.renew.acknowledge.enable", choices_.percent(80) ? "true" : "false"}};
     std::vector<Step> steps{{fmt::format("a group at offset 1 of t1-0 and t1-1, with {}", settings),
                              [=](Peer& peer) { prepareSharePartitions(peer, settings); }, true}};
-    for (auto left = chance_.between(30, 80); left > 0; --left) steps.push_back(next());
+    for (auto left = choices_.between(30, 80); left > 0; --left) steps.push_back(next());
     return steps;
   }
 
  private:
-  enum class Theme {
+  enum class Scenario {
     Plain,
     Releases,       ///< records reach the delivery limit
     TwoPartitions,  ///< fetches have no limits and never shrink, since the order of the partitions is free
@@ -276,7 +276,7 @@ class ShareFetchSteps {
   };
 
   Step next() {
-    const std::size_t kind = chance_.weighted({theme_ == Theme::Releases ? 7U : 18U, 4, 2, 38, 38});
+    const std::size_t kind = choices_.weighted({scenario_ == Scenario::Releases ? 7U : 18U, 4, 2, 38, 38});
     if (kind < 2) return kind == 0 ? changeLog() : describeLag();
     if (kind == 2) return admitsRelease() ? disconnect() : describeLag();
     SharePlan plan = fetchPlan();
@@ -292,55 +292,55 @@ class ShareFetchSteps {
     return !fetchesHaveNoLimits() || releases_ < kLateDeliveries;
   }
   [[nodiscard]] bool fetchesHaveNoLimits() const {
-    return theme_ == Theme::TwoPartitions || theme_ == Theme::ReadCommitted;
+    return scenario_ == Scenario::TwoPartitions || scenario_ == Scenario::ReadCommitted;
   }
 
-  std::string member() { return chance_.percent(70) ? "a" : "b"; }
-  std::int32_t partition() { return theme_ == Theme::TwoPartitions && chance_.percent(50) ? 1 : 0; }
+  std::string member() { return choices_.percent(70) ? "a" : "b"; }
+  std::int32_t partition() { return scenario_ == Scenario::TwoPartitions && choices_.percent(50) ? 1 : 0; }
 
   SharePlan fetchPlan() {
-    SharePlan plan{.member = member(), .version = chance_.version(1, 2), .partition = partition()};
-    if (chance_.percent(8)) plan.epoch = chance_.oneOf<std::int32_t>({0, 0, -1, -1, -1, -2, 9'999});
-    plan.limitsRecords = chance_.percent(recordLimitPercent_);
+    SharePlan plan{.member = member(), .version = choices_.version(1, 2), .partition = partition()};
+    if (choices_.percent(8)) plan.epoch = choices_.oneOf<std::int32_t>({0, 0, -1, -1, -1, -2, 9'999});
+    plan.limitsRecords = choices_.percent(recordLimitPercent_);
     if (plan.limitsRecords) plan.version = 2;
-    if (theme_ == Theme::TwoPartitions) {
+    if (scenario_ == Scenario::TwoPartitions) {
       if (plan.epoch == 0) plan.epoch.reset();  // it would forget the other partition
-      plan.forgetsOther = chance_.percent(15);
-      if (chance_.percent(3)) plan.topic = "unknown";
-      if (chance_.percent(3)) plan.partition = 7;
+      plan.forgetsOther = choices_.percent(15);
+      if (choices_.percent(3)) plan.topic = "unknown";
+      if (choices_.percent(3)) plan.partition = 7;
       return plan;
     }
-    if (theme_ == Theme::ReadCommitted) return plan;
-    plan.maxRecords = chance_.oneOf<std::int32_t>({0, 1, 2, 3, 5, 8, 20, kPlenty, kPlenty, kPlenty});
-    if (chance_.percent(10)) plan.maxBytes = chance_.oneOf<std::int32_t>({0, 1, 250});
+    if (scenario_ == Scenario::ReadCommitted) return plan;
+    plan.maxRecords = choices_.oneOf<std::int32_t>({0, 1, 2, 3, 5, 8, 20, kPlenty, kPlenty, kPlenty});
+    if (choices_.percent(10)) plan.maxBytes = choices_.oneOf<std::int32_t>({0, 1, 250});
     return plan;
   }
 
   void addAcknowledgements(SharePlan& plan) {
-    plan.fetches = chance_.percent(35);
-    plan.owner = chance_.percent(88) ? plan.member : member();
-    plan.skipped = chance_.percent(70) ? 0 : chance_.between(1, 4);
-    plan.count = chance_.percent(60) ? kPlenty : chance_.between(1, 5);
-    for (int left = chance_.percent(70) ? 1 : 3; left > 0; --left)
+    plan.fetches = choices_.percent(35);
+    plan.owner = choices_.percent(88) ? plan.member : member();
+    plan.skipped = choices_.percent(70) ? 0 : choices_.between(1, 4);
+    plan.count = choices_.percent(60) ? kPlenty : choices_.between(1, 5);
+    for (int left = choices_.percent(70) ? 1 : 3; left > 0; --left)
       plan.types.push_back(
-          static_cast<std::int8_t>(chance_.weighted({1, 7, theme_ == Theme::Releases ? 80U : 7U, 2, 2})));
-    if (chance_.percent(15)) plan.flaw = static_cast<std::size_t>(chance_.between(1, std::ssize(kRangeFlaws) - 1));
+          static_cast<std::int8_t>(choices_.weighted({1, 7, scenario_ == Scenario::Releases ? 80U : 7U, 2, 2})));
+    if (choices_.percent(15)) plan.flaw = static_cast<std::size_t>(choices_.between(1, std::ssize(kRangeFlaws) - 1));
     // A fetch races with the state write that makes its own request's records or locks available.
-    if (plan.has(kRelease) || theme_ == Theme::FewLocks || (plan.has(kRenew) && chance_.percent(80))) {
+    if (plan.has(kRelease) || scenario_ == Scenario::FewLocks || (plan.has(kRenew) && choices_.percent(80))) {
       plan.maxRecords = 0;
       plan.maxBytes = 0;
     }
   }
 
   Step changeLog() {
-    const auto records = static_cast<std::size_t>(chance_.between(1, theme_ == Theme::FewLocks ? 70 : 10));
-    if ((theme_ == Theme::ReadUncommitted || theme_ == Theme::ReadCommitted) && chance_.percent(65)) {
-      const bool commits = chance_.percent(40);
+    const auto records = static_cast<std::size_t>(choices_.between(1, scenario_ == Scenario::FewLocks ? 70 : 10));
+    if ((scenario_ == Scenario::ReadUncommitted || scenario_ == Scenario::ReadCommitted) && choices_.percent(65)) {
+      const bool commits = choices_.percent(40);
       return {fmt::format("a transaction begins with {} records, or {}", records, commits ? "commits" : "aborts"),
               [=](Peer& peer) { toggleTransaction(peer, records, commits); }};
     }
-    if (theme_ == Theme::Deletions && chance_.percent(30)) {
-      const std::int64_t offset = chance_.oneOf(batchEnds_);  // inside a batch, see docs/deviations.md
+    if (scenario_ == Scenario::Deletions && choices_.percent(30)) {
+      const std::int64_t offset = choices_.oneOf(batchEnds_);  // inside a batch, see docs/deviations.md
       return {fmt::format("the records before offset {} are deleted", offset), [=](Peer& peer) {
                 compareCall(peer, protocol::DeleteRecordsRequest{{{peer.name("t1"), {{0, offset}}}}, 10'000}, 2);
                 peer.numbers["skips"] = 2;
@@ -350,7 +350,7 @@ class ShareFetchSteps {
     batchEnds_.push_back(batchEnds_.back() + static_cast<std::int64_t>(records));
     return {fmt::format("t1-{} gets a batch of {} records", index, records),
             [=](Peer& peer) { produce(peer, "t1", index, makeBatch(std::vector<std::int64_t>(records, 1), 1), 12); },
-            theme_ == Theme::Deletions};
+            scenario_ == Scenario::Deletions};
   }
 
   Step disconnect() {
@@ -371,9 +371,9 @@ class ShareFetchSteps {
             }};
   }
 
-  Chance chance_;
-  const Theme theme_ = static_cast<Theme>(chance_.between(0, 6));
-  const std::uint64_t recordLimitPercent_ = chance_.oneOf<std::uint64_t>({0, 50, 100});
+  RandomChoices choices_;
+  const Scenario scenario_ = static_cast<Scenario>(choices_.between(0, 6));
+  const std::uint64_t recordLimitPercent_ = choices_.oneOf<std::uint64_t>({0, 50, 100});
   std::vector<std::int64_t> batchEnds_ = {1};
   int releases_ = 0;
 };

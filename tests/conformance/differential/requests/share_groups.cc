@@ -21,18 +21,18 @@
 namespace klamm::differential {
 namespace {
 
-using ShareBeat = protocol::ShareGroupHeartbeatRequest;
+using ShareHeartbeat = protocol::ShareGroupHeartbeatRequest;
 
 /// Changes to an otherwise valid heartbeat. The first changes nothing.
-const std::vector<std::pair<const char*, void (*)(ShareBeat&)>> kShareFlaws = {
-    {"", [](ShareBeat&) {}},
-    {", an empty group id", [](ShareBeat& request) { request.groupId = ""; }},
-    {", a blank member id", [](ShareBeat& request) { request.memberId = " "; }},
-    {", an empty rack", [](ShareBeat& request) { request.rackId = ""; }},
-    {", epoch -2", [](ShareBeat& request) { request.memberEpoch = -2; }},
-    {", an older epoch", [](ShareBeat& request) { --request.memberEpoch; }},
-    {", a newer epoch", [](ShareBeat& request) { ++request.memberEpoch; }},
-    {", null topics", [](ShareBeat& request) { request.subscribedTopicNames.reset(); }}};
+const std::vector<std::pair<const char*, void (*)(ShareHeartbeat&)>> kShareFlaws = {
+    {"", [](ShareHeartbeat&) {}},
+    {", an empty group id", [](ShareHeartbeat& request) { request.groupId = ""; }},
+    {", a blank member id", [](ShareHeartbeat& request) { request.memberId = " "; }},
+    {", an empty rack", [](ShareHeartbeat& request) { request.rackId = ""; }},
+    {", epoch -2", [](ShareHeartbeat& request) { request.memberEpoch = -2; }},
+    {", an older epoch", [](ShareHeartbeat& request) { --request.memberEpoch; }},
+    {", a newer epoch", [](ShareHeartbeat& request) { ++request.memberEpoch; }},
+    {", null topics", [](ShareHeartbeat& request) { request.subscribedTopicNames.reset(); }}};
 
 auto shareMembers(Peer& peer) {
   return peer.call(protocol::ShareGroupDescribeRequest{.groupIds = {peer.name("g1")}}, 1).groups.at(0).members;
@@ -51,7 +51,7 @@ void awaitShareStates(Peer& peer) {
     auto missing = subscribed;
     const auto response = peer.call(protocol::DescribeShareGroupOffsetsRequest{{{peer.name("g1"), std::nullopt}}}, 0);
     for (const auto& topic : response.groups.at(0).topics) missing[topic.topicId] -= std::ssize(topic.partitions);
-    return std::all_of(missing.begin(), missing.end(), [](const auto& one) { return one.second <= 0; });
+    return std::all_of(missing.begin(), missing.end(), [](const auto& entry) { return entry.second <= 0; });
   });
 }
 
@@ -60,7 +60,7 @@ std::int32_t comparedEpoch(const Peer& peer, std::int32_t epoch) {
   return epoch <= 0 ? epoch : epoch + 1 - static_cast<std::int32_t>(peer.number("first epoch", 0));
 }
 
-void sendShareBeat(Peer& peer, const Member& who, const ShareBeat& request) {
+void sendShareBeat(Peer& peer, const Member& who, const ShareHeartbeat& request) {
   const bool isFirst = shareMembers(peer).empty();
   const auto response = peer.call(request, 1);
   if (isFirst) peer.numbers["first epoch"] = response.memberEpoch;
@@ -81,9 +81,9 @@ void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& r
   auto response = peer.call(request, 1);
   auto& group = response.groups.at(0);
   std::set<std::string> assigned;
-  bool isSettled = true;
+  bool isStable = true;
   for (auto& member : group.members) {
-    isSettled = isSettled && member.memberEpoch == group.groupEpoch;
+    isStable = isStable && member.memberEpoch == group.groupEpoch;
     member.memberEpoch = comparedEpoch(peer, member.memberEpoch);
     for (const auto& topic : std::exchange(member.assignment.topicPartitions, {}))
       for (const std::int32_t index : topic.partitions) assigned.insert(fmt::format("{}-{}", topic.topicName, index));
@@ -92,7 +92,7 @@ void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& r
   for (const char* key : {"groupEpoch", "assignmentEpoch"})
     json["groups"][0][key] =
         group.members.empty() ? 0 : comparedEpoch(peer, json["groups"][0][key].get<std::int32_t>());
-  if (isSettled) json["assigned"] = assigned;
+  if (isStable) json["assigned"] = assigned;
   peer.note(normalized(peer, json));
 }
 
@@ -112,15 +112,15 @@ class ShareGroupSteps final : public GroupSteps {
                              },
                              true}};
     for (int phase = 0; phase < 2; ++phase) {
-      for (auto left = chance_.between(10, 25); left > 0; --left) {
-        if (chance_.percent(55))
+      for (auto left = choices_.between(10, 25); left > 0; --left) {
+        if (choices_.percent(55))
           steps.push_back(beat());
         else
-          steps.push_back(chance_.percent(70) ? admin() : foreign());
+          steps.push_back(choices_.percent(70) ? admin() : foreign());
       }
       for (const char* name : {"a", "b", "c"}) steps.push_back(departure({"g1", name}));
-      for (auto left = chance_.between(2, 10); left > 0; --left)
-        steps.push_back(chance_.percent(80) ? admin() : foreign());
+      for (auto left = choices_.between(2, 10); left > 0; --left)
+        steps.push_back(choices_.percent(80) ? admin() : foreign());
     }
     return steps;
   }
@@ -128,28 +128,28 @@ class ShareGroupSteps final : public GroupSteps {
  private:
   using Kind = Step (ShareGroupSteps::*)();
 
-  Member member() override { return {"g1", chance_.oneOf<std::string>({"a", "a", "a", "b", "b", "c"})}; }
+  Member member() override { return {"g1", choices_.oneOf<std::string>({"a", "a", "a", "b", "b", "c"})}; }
   std::size_t metadataSize() override { return 4; }
-  std::string anyGroup() { return chance_.percent(96) ? group() : ""; }
+  std::string anyGroup() { return choices_.percent(96) ? group() : ""; }
   static std::string groupId(const Peer& peer, const std::string& word) { return word.empty() ? "" : peer.name(word); }
   std::vector<std::string> topics() {
-    return chance_.oneOf<std::vector<std::string>>(
+    return choices_.oneOf<std::vector<std::string>>(
         {{"t1"}, {"t1"}, {"t1"}, {"t2", "t1"}, {"t2", "t1"}, {"t2"}, {"unknown", "t1"}, {"unknown"}, {}});
   }
-  std::vector<std::int32_t> partitions() { return chance_.oneOf<std::vector<std::int32_t>>({{0}, {0, 1}, {1, 9}}); }
+  std::vector<std::int32_t> partitions() { return choices_.oneOf<std::vector<std::int32_t>>({{0}, {0, 1}, {1, 9}}); }
 
   Step admin() {
     constexpr std::array<Kind, 7> kKinds = {
         &ShareGroupSteps::describeMembers, &ShareGroupSteps::describeStarts, &ShareGroupSteps::alterStarts,
         &ShareGroupSteps::deleteStarts,    &ShareGroupSteps::list,           &ShareGroupSteps::deleteGroups,
         &ShareGroupSteps::changeTopic};
-    return (this->*kKinds.at(chance_.weighted({25, 28, 15, 10, 8, 7, 7})))();
+    return (this->*kKinds.at(choices_.weighted({25, 28, 15, 10, 8, 7, 7})))();
   }
   Step foreign() {
-    return (this->*chance_.oneOf<Kind>({&ShareGroupSteps::join, &ShareGroupSteps::sync, &ShareGroupSteps::heartbeat,
-                                        &ShareGroupSteps::leave, &ShareGroupSteps::commit, &ShareGroupSteps::fetch,
-                                        &ShareGroupSteps::deleteOffsets, &ShareGroupSteps::describe,
-                                        &ShareGroupSteps::visitAsConsumer}))();
+    return (this->*choices_.oneOf<Kind>({&ShareGroupSteps::join, &ShareGroupSteps::sync, &ShareGroupSteps::heartbeat,
+                                         &ShareGroupSteps::leave, &ShareGroupSteps::commit, &ShareGroupSteps::fetch,
+                                         &ShareGroupSteps::deleteOffsets, &ShareGroupSteps::describe,
+                                         &ShareGroupSteps::visitAsConsumer}))();
   }
 
   static Step departure(const Member& who) {
@@ -159,14 +159,15 @@ class ShareGroupSteps final : public GroupSteps {
 
   Step beat() {
     const Member who = member();
-    if (chance_.percent(8)) return departure(who);
+    if (choices_.percent(8)) return departure(who);
     const auto words = topics();
-    const bool subscribes = chance_.percent(20);
-    const auto flaw = chance_.percent(15) ? chance_.oneOf(kShareFlaws) : kShareFlaws.front();
+    const bool subscribes = choices_.percent(20);
+    const auto flaw = choices_.percent(15) ? choices_.oneOf(kShareFlaws) : kShareFlaws.front();
     return {fmt::format("{} sends ShareGroupHeartbeat (topics {}{}{})", who.text(), words,
                         subscribes ? "" : " only to join", flaw.first),
             [=](Peer& peer) {
-              ShareBeat request{peer.name("g1"), who.name, std::max(generationOf(peer, who, Identity::Own), 0)};
+              ShareHeartbeat request{peer.name("g1"), who.name,
+                                     std::max(generationOf(peer, who, MemberIdentity::Own), 0)};
               if (subscribes || request.memberEpoch == 0) {
                 request.subscribedTopicNames.emplace();
                 for (const std::string& word : words) request.subscribedTopicNames->push_back(peer.name(word));
@@ -195,17 +196,17 @@ class ShareGroupSteps final : public GroupSteps {
 
   Step describeMembers() {
     const std::string word = anyGroup();
-    const bool operations = chance_.percent(30);
+    const bool operations = choices_.percent(30);
     return {fmt::format("a tool describes share group '{}'", word),
             [=](Peer& peer) { describeShareGroup(peer, {{groupId(peer, word)}, operations}); }};
   }
 
   Step describeStarts() {
     const std::string word = group();
-    const bool all = chance_.percent(50);
+    const bool all = choices_.percent(50);
     const auto words = topics();
     const std::vector<std::int32_t> indexes = {0, 1};  // for a missing one, see docs/deviations.md
-    const std::int16_t version = chance_.version(0, 1);
+    const std::int16_t version = choices_.version(0, 1);
     return {fmt::format("a tool describes the start offsets of {} in '{}' (version {})",
                         all ? "everything" : fmt::format("{} {}", words, indexes), word, version),
             [=](Peer& peer) {
@@ -226,7 +227,7 @@ class ShareGroupSteps final : public GroupSteps {
     const std::string word = anyGroup();
     const auto words = topics();
     const auto indexes = partitions();
-    const std::int64_t offset = chance_.between(-1, 4);
+    const std::int64_t offset = choices_.between(-1, 4);
     return {fmt::format("a tool sets the start offsets of {} {} in '{}' to {}", words, indexes, word, offset),
             [=](Peer& peer) {
               protocol::AlterShareGroupOffsetsRequest request{groupId(peer, word)};
@@ -249,7 +250,7 @@ class ShareGroupSteps final : public GroupSteps {
   }
 
   Step changeTopic() {
-    const bool grows = chance_.percent(50);
+    const bool grows = choices_.percent(50);
     return {grows ? "t2 gets another partition" : "t2 is deleted and created again", [=](Peer& peer) {
               if (grows) {
                 ++peer.numbers["topic t2"];

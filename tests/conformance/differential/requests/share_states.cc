@@ -15,7 +15,7 @@ namespace {
 
 class StateSteps {
  public:
-  explicit StateSteps(Random& random) : chance_(random) {}
+  explicit StateSteps(Random& random) : choices_(random) {}
 
   [[nodiscard]] std::vector<Step> make() {
     std::vector<Step> steps{{"topic t1 with 2 partitions",
@@ -30,7 +30,7 @@ class StateSteps {
 
  private:
   Step next() {
-    switch (time_ == 1 ? 0 : chance_.weighted({8, 28, 15, 2, 47})) {
+    switch (time_ == 1 ? 0 : choices_.weighted({8, 28, 15, 2, 47})) {
       case 0:
         return stepFor<protocol::InitializeShareGroupStateRequest>("initialize", {0, epoch(), startOffset()}, 0);
       case 1:
@@ -44,35 +44,35 @@ class StateSteps {
     }
   }
 
-  std::int32_t epoch() { return time_ / 15 + (chance_.percent(80) ? 0 : chance_.oneOf<std::int32_t>({-1, -1, 1})); }
-  std::int64_t startOffset() { return chance_.percent(20) ? -1 : time_ / 5 + chance_.between(0, 3); }
+  std::int32_t epoch() { return time_ / 15 + (choices_.percent(80) ? 0 : choices_.oneOf<std::int32_t>({-1, -1, 1})); }
+  std::int64_t startOffset() { return choices_.percent(20) ? -1 : time_ / 5 + choices_.between(0, 3); }
 
   protocol::WriteShareGroupStateRequest::PartitionData update() {
     protocol::WriteShareGroupStateRequest::PartitionData data{.partition = 0,
                                                               .stateEpoch = epoch(),
                                                               .leaderEpoch = epoch(),
                                                               .startOffset = startOffset(),
-                                                              .deliveryCompleteCount = chance_.version(0, 5)};
-    std::int64_t last = chance_.between(-1, 12);
-    for (auto left = chance_.between(0, 3); left > 0; --left) {
-      const std::int64_t first = last + chance_.between(1, 3);
-      last = first + chance_.between(0, 6);
+                                                              .deliveryCompleteCount = choices_.version(0, 5)};
+    std::int64_t last = choices_.between(-1, 12);
+    for (auto left = choices_.between(0, 3); left > 0; --left) {
+      const std::int64_t first = last + choices_.between(1, 3);
+      last = first + choices_.between(0, 6);
       data.stateBatches.push_back({.firstOffset = first,
                                    .lastOffset = last,
-                                   .deliveryState = chance_.oneOf<std::int8_t>({0, 0, 2, 3, 4}),
-                                   .deliveryCount = chance_.version(1, 3)});
+                                   .deliveryState = choices_.oneOf<std::int8_t>({0, 0, 2, 3, 4}),
+                                   .deliveryCount = choices_.version(1, 3)});
     }
     return data;
   }
 
   template <class Request>
   Step stepFor(const std::string& verb, typename Request::PartitionData data, std::int16_t newestVersion) {
-    const std::int16_t version = chance_.version(0, newestVersion);
-    const std::string topic = chance_.percent(96) ? "t1" : "unknown";
-    Request plan{chance_.percent(98) ? "g1" : "", {{Uuid{}, {data}}}};
-    data.partition = chance_.oneOf<std::int32_t>({1, 1, 1, 2, -1});
-    if (chance_.percent(30)) plan.topics[0].partitions.push_back(data);
-    if (chance_.percent(2)) plan.topics[0].partitions.clear();
+    const std::int16_t version = choices_.version(0, newestVersion);
+    const std::string topic = choices_.percent(96) ? "t1" : "unknown";
+    Request plan{choices_.percent(98) ? "g1" : "", {{Uuid{}, {data}}}};
+    data.partition = choices_.oneOf<std::int32_t>({1, 1, 1, 2, -1});
+    if (choices_.percent(30)) plan.topics[0].partitions.push_back(data);
+    if (choices_.percent(2)) plan.topics[0].partitions.clear();
     return {fmt::format("{} {} (version {}): {}", verb, topic, version, protocol::toJson(plan, version)),
             [=](Peer& peer) {
               Request request = plan;
@@ -88,7 +88,7 @@ class StateSteps {
             }};
   }
 
-  Chance chance_;
+  RandomChoices choices_;
   std::int32_t time_ = 0;  ///< the number of the step; epochs and offsets mostly grow with it
 };
 

@@ -46,9 +46,9 @@ struct Suite {
 [[nodiscard]] Suite timesSuite();
 
 /// Seeded random choices. Threading: one thread.
-class Chance {
+class RandomChoices {
  public:
-  explicit Chance(Random& random) : random_(random) {}
+  explicit RandomChoices(Random& random) : random_(random) {}
   [[nodiscard]] bool percent(std::uint64_t of100) { return random_.below(100) < of100; }
   /// Returns a number in [low, high].
   [[nodiscard]] std::int64_t between(std::int64_t low, std::int64_t high) {

@@ -31,15 +31,15 @@ void noteLeaderEpoch(Peer& peer, const std::string& topic) {
 
 class TimeSteps {
  public:
-  explicit TimeSteps(Random& random) : chance_(random), stamps_(chance_.percent(15)) {}
+  explicit TimeSteps(Random& random) : choices_(random), stamps_(choices_.percent(15)) {}
 
-  [[nodiscard]] std::vector<Step> make() { return chance_.percent(10) ? makeForCompacted() : makeForNew(); }
+  [[nodiscard]] std::vector<Step> make() { return choices_.percent(10) ? makeForCompacted() : makeForNew(); }
 
  private:
   /// Generates only lookups, because all runs share the log.
   std::vector<Step> makeForCompacted() {
     stamps_ = false;
-    compacted_ = compactedLog(static_cast<int>(chance_.between(0, kCompactedLogs - 1)));
+    compacted_ = compactedLog(static_cast<int>(choices_.between(0, kCompactedLogs - 1)));
     std::vector<Step> steps{
         {"the log " + compacted_, [log = compacted_](Peer& peer) { noteLeaderEpoch(peer, log); }, true}};
     while (steps.size() <= 40) steps.push_back(find());
@@ -48,11 +48,11 @@ class TimeSteps {
 
   std::vector<Step> makeForNew() {
     std::vector<Step> steps{create()};
-    const std::int64_t count = chance_.between(10, 50);
-    const bool restarts = chance_.percent(2);
+    const std::int64_t count = choices_.between(10, 50);
+    const bool restarts = choices_.percent(2);
     while (static_cast<std::int64_t>(steps.size()) <= count) {
       if (restarts && static_cast<std::int64_t>(steps.size()) == count / 2) steps.push_back(restart());
-      switch (chance_.weighted({30, 65, 5})) {
+      switch (choices_.weighted({30, 65, 5})) {
         case 0:
           steps.push_back(write());
           break;
@@ -72,8 +72,8 @@ class TimeSteps {
         {"message.timestamp.type", stamps_ ? "LogAppendTime" : "CreateTime"},
         {"message.timestamp.after.max.ms", std::to_string(std::numeric_limits<std::int64_t>::max())},
         {"retention.ms", "-1"},
-        {"segment.ms", chance_.oneOf<std::string>({"1", "200", "500", "604800000"})},
-        {"index.interval.bytes", chance_.oneOf<std::string>({"0", "100", "4096"})}};
+        {"segment.ms", choices_.oneOf<std::string>({"1", "200", "500", "604800000"})},
+        {"index.interval.bytes", choices_.oneOf<std::string>({"0", "100", "4096"})}};
     return {fmt::format("a topic with {}", config),
             [=](Peer& peer) {
               createTopic(peer, "log", 1, config);
@@ -83,21 +83,21 @@ class TimeSteps {
   }
 
   std::int64_t time() {
-    if (chance_.percent(3)) return kFuture + chance_.between(0, 2);
-    if (chance_.percent(2)) return chance_.between(0, 1);
-    return kBegin + chance_.between(0, 1'000);
+    if (choices_.percent(3)) return kFuture + choices_.between(0, 2);
+    if (choices_.percent(2)) return choices_.between(0, 1);
+    return kBegin + choices_.between(0, 1'000);
   }
 
   Step write() {
-    std::vector<std::int64_t> times(static_cast<std::size_t>(chance_.between(1, 6)));
+    std::vector<std::int64_t> times(static_cast<std::size_t>(choices_.between(1, 6)));
     const std::int64_t first = time();
-    const std::int64_t stride = chance_.between(-1, 1) * chance_.between(0, 30);
-    const bool disordered = chance_.percent(30);
+    const std::int64_t stride = choices_.between(-1, 1) * choices_.between(0, 30);
+    const bool disordered = choices_.percent(30);
     for (std::size_t i = 0; i < times.size(); ++i)
       times[i] = disordered ? time() : std::max<std::int64_t>(0, first + stride * static_cast<std::int64_t>(i));
-    if (chance_.percent(2)) times.front() = -1;
-    const auto codec = static_cast<compress::CompressionType>(chance_.percent(60) ? 0 : chance_.between(1, 4));
-    const std::size_t size = chance_.percent(90) ? 10 : 3'000;
+    if (choices_.percent(2)) times.front() = -1;
+    const auto codec = static_cast<compress::CompressionType>(choices_.percent(60) ? 0 : choices_.between(1, 4));
+    const std::size_t size = choices_.percent(90) ? 10 : 3'000;
     const bool stamps = stamps_;
     return {fmt::format("records of {} bytes are written, codec {}, at {}", size, static_cast<int>(codec), times),
             [=](Peer& peer) {
@@ -108,17 +108,17 @@ class TimeSteps {
   }
 
   Step find() {
-    const std::int16_t version = chance_.version(1, 11);
+    const std::int16_t version = choices_.version(1, 11);
     std::int64_t at = time();
-    if (chance_.percent(35)) at = chance_.between(-7, -1);
-    if (stamps_ && chance_.percent(40)) at = kStamped;
-    const std::int8_t isolation = version >= 2 && chance_.percent(30) ? 1 : 0;
-    const std::int32_t replica = chance_.percent(95) ? -1 : -2;
-    std::int64_t epochAhead = chance_.percent(85) ? 0 : chance_.between(-1, 1);
+    if (choices_.percent(35)) at = choices_.between(-7, -1);
+    if (stamps_ && choices_.percent(40)) at = kStamped;
+    const std::int8_t isolation = version >= 2 && choices_.percent(30) ? 1 : 0;
+    const std::int32_t replica = choices_.percent(95) ? -1 : -2;
+    std::int64_t epochAhead = choices_.percent(85) ? 0 : choices_.between(-1, 1);
     // The compacted logs from Apache Kafka are in epoch 0. Do not ask for an earlier epoch, because -1 means any epoch.
     if (!compacted_.empty()) epochAhead = std::max<std::int64_t>(epochAhead, 0);
-    const bool namesEpoch = version >= 4 && chance_.percent(30);
-    const std::int32_t partition = chance_.percent(98) ? 0 : 4;
+    const bool namesEpoch = version >= 4 && choices_.percent(30);
+    const std::int32_t partition = choices_.percent(98) ? 0 : 4;
     return {fmt::format("the offset at {} is looked up (version {}{}{}{}{})",
                         at == kStamped ? "the last batch's time" : std::to_string(at), version,
                         isolation == 1 ? ", read_committed" : "", replica == -1 ? "" : ", as a debugging consumer",
@@ -153,7 +153,7 @@ class TimeSteps {
   }
 
   Step cut() {
-    const std::int64_t offset = chance_.between(-1, 20);
+    const std::int64_t offset = choices_.between(-1, 20);
     return {fmt::format("records below {} are deleted", offset), [=](Peer& peer) {
               protocol::DeleteRecordsRequest request;
               request.timeoutMs = 10'000;
@@ -175,7 +175,7 @@ class TimeSteps {
             }};
   }
 
-  Chance chance_;
+  RandomChoices choices_;
   bool stamps_;                 ///< the topic uses LogAppendTime
   std::string compacted_ = {};  ///< name of the shared compacted topic; empty if this run has its own
 };

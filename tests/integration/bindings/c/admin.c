@@ -19,8 +19,8 @@ void test_admin_offsets(void) {
   produce_numbers(topic, 10, 2);
   klamm_admin_t* admin = new_admin();
   klamm_results_t* results = NULL;
-  klamm_partitions_t* both = one(topic, 1, 3);
-  klamm_partitions_t* second = one(topic, 1, -1);
+  klamm_partitions_t* both = single_partition(topic, 1, 3);
+  klamm_partitions_t* second = single_partition(topic, 1, -1);
   OK(klamm_partitions_add(both, topic, 0, 99, &error));
   FAILS(KLAMM_OFFSET_OUT_OF_RANGE, klamm_admin_delete_records(admin, both, NULL, &results, &error));
   CHECK(klamm_results_count(results) == 2 && klamm_results_at(results, 2) == NULL);
@@ -39,7 +39,8 @@ void test_admin_offsets(void) {
   klamm_groups_t* groups = NULL;
   int found = 0;
   OK(klamm_admin_list_groups(admin, NULL, &groups, &error));
-  for (size_t i = 0; i < klamm_groups_count(groups); i++) found += strcmp(klamm_groups_at(groups, i)->group_id, group) == 0;
+  for (size_t i = 0; i < klamm_groups_count(groups); i++)
+    found += strcmp(klamm_groups_at(groups, i)->group_id, group) == 0;
   CHECK(found == 1);
   klamm_groups_free(groups);
   OK(klamm_admin_delete_consumer_groups(admin, &group, 1, NULL, NULL, &error));
@@ -106,7 +107,8 @@ static void store_code(const klamm_partitions_t* offsets, const klamm_error_t* e
 
 void test_admin_queue(void) {
   int32_t code = KLAMM_UNEXPECTED;
-  klamm_admin_options_t options = {.struct_size = sizeof options, .timeout_ms = INT64_MAX, .done = store_code, .user = &code};
+  klamm_admin_options_t options = {
+      .struct_size = sizeof options, .timeout_ms = INT64_MAX, .done = store_code, .user = &code};
   klamm_admin_t* admin = new_admin();
   klamm_results_t* results = NULL;
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_describe_cluster(admin, &options, &results, &error));
@@ -122,7 +124,7 @@ void test_admin_queue(void) {
   klamm_results_free(results);
 
   /* This call waits forever for its topic. */
-  klamm_partitions_t* missing = one(new_name("missing"), 0, 0);
+  klamm_partitions_t* missing = single_partition(new_name("missing"), 0, 0);
   admin = new_admin();
   OK(klamm_admin_delete_records(admin, missing, &options, NULL, &error));
   OK(klamm_admin_close(admin, 20, &error));

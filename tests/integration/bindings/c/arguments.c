@@ -116,7 +116,7 @@ void test_reading_arguments(void) {
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
   const char* topic = new_name("empty");
   create_topic(topic, 1);
-  klamm_partitions_t* list = one(topic, 0, -1);
+  klamm_partitions_t* list = single_partition(topic, 0, -1);
   klamm_records_t* records = NULL;
   klamm_deliveries_t* deliveries = NULL;
   klamm_consumer_record_t record = {.struct_size = sizeof record};
@@ -254,7 +254,7 @@ void test_offsets_in_an_assignment(void) {
   OK(klamm_config_set_logger(config, KLAMM_LOG_WARN, count_offset_warnings, &warnings, &error));
   OK(klamm_consumer_new(config, &consumer, &error));
   for (int64_t offset = -1; offset <= 1; offset++) {
-    klamm_partitions_t* list = one("t", 0, offset);
+    klamm_partitions_t* list = single_partition("t", 0, offset);
     OK(klamm_consumer_assign(consumer, list, &error));
     CHECK(warnings == (offset > 0));
     klamm_partitions_free(list);
@@ -292,7 +292,7 @@ void test_cancelled_thread(void) {
   CHECK(pthread_create(&thread, NULL, work_while_cancelled, &consumer) == 0);
   CHECK(pthread_join(thread, &result) == 0 && result == PTHREAD_CANCELED);
 
-  klamm_partitions_t* list = one(new_name("empty"), 0, -1);
+  klamm_partitions_t* list = single_partition(new_name("empty"), 0, -1);
   OK(klamm_consumer_assign(consumer, list, &error));
   klamm_partitions_free(list);
   OK(klamm_consumer_commit_async(consumer, NULL, cancel_this_thread, NULL, &error)); /* poll runs the callback */
@@ -320,12 +320,12 @@ void test_topics(void) {
   klamm_admin_t* admin = new_admin();
   const char *first = new_name("first"), *second = new_name("second");
   klamm_property_t retention = {"retention.ms", "3600000"};
-  klamm_new_topic_t asked[2] = {{.struct_size = sizeof asked[0]}};
-  asked[0].name = first;
-  asked[0].partitions = 3;
-  asked[0].configs = &retention;
-  asked[0].config_count = 1;
-  asked[1].name = second;
+  klamm_new_topic_t requested[2] = {{.struct_size = sizeof requested[0]}};
+  requested[0].name = first;
+  requested[0].partitions = 3;
+  requested[0].configs = &retention;
+  requested[0].config_count = 1;
+  requested[1].name = second;
   klamm_topics_t* topics = NULL;
   klamm_admin_options_t try_only = {.struct_size = sizeof try_only};
   try_only.validate_only = 1;
@@ -335,16 +335,16 @@ void test_topics(void) {
 
   klamm_admin_options_t stable = {.struct_size = sizeof stable, .require_stable = 1};
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_list_topics(admin, &stable, &topics, &error));
-  OK(klamm_admin_create_topics(admin, asked, 2, &try_only, NULL, &error));
+  OK(klamm_admin_create_topics(admin, requested, 2, &try_only, NULL, &error));
   FAILS(KLAMM_UNKNOWN_TOPIC_OR_PARTITION, klamm_admin_describe_topics(admin, names, 2, NULL, NULL, &error));
-  OK(klamm_admin_create_topics(admin, asked, 2, NULL, &topics, &error));
+  OK(klamm_admin_create_topics(admin, requested, 2, NULL, &topics, &error));
   CHECK(klamm_topics_count(topics) == 2 && klamm_topics_at(topics, 0)->partition_count == 3);
   CHECK(strlen(klamm_topics_at(topics, 0)->topic_id) == 22);
   klamm_topics_free(topics);
   topics = NULL;
 
   /* One of the two topics already exists: the call fails, and the list shows which. */
-  FAILS(KLAMM_TOPIC_ALREADY_EXISTS, klamm_admin_create_topics(admin, asked, 1, NULL, &topics, &error));
+  FAILS(KLAMM_TOPIC_ALREADY_EXISTS, klamm_admin_create_topics(admin, requested, 1, NULL, &topics, &error));
   CHECK(klamm_topics_count(topics) == 1 && klamm_topics_at(topics, 0)->error_code == KLAMM_TOPIC_ALREADY_EXISTS);
   CHECK(strcmp(klamm_error_name(klamm_topics_at(topics, 0)->error), "TOPIC_ALREADY_EXISTS") == 0);
   klamm_topics_free(topics);

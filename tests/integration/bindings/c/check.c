@@ -96,7 +96,7 @@ void produce_numbers(const char* topic, int count, int32_t partitions) {
   klamm_producer_free(producer);
 }
 
-klamm_partitions_t* one(const char* topic, int32_t partition, int64_t offset) {
+klamm_partitions_t* single_partition(const char* topic, int32_t partition, int64_t offset) {
   klamm_partitions_t* list = klamm_partitions_new();
   OK(klamm_partitions_add(list, topic, partition, offset, &error));
   return list;

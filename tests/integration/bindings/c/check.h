@@ -47,7 +47,7 @@ void create_topic(const char* name, int32_t partitions);
 /* Sends `count` values "0", "1", ... round-robin to the first `partitions` partitions. */
 void produce_numbers(const char* topic, int count, int32_t partitions);
 /* Returns a list with one entry. */
-klamm_partitions_t* one(const char* topic, int32_t partition, int64_t offset);
+klamm_partitions_t* single_partition(const char* topic, int32_t partition, int64_t offset);
 int is_readable(int32_t descriptor, int timeout_ms);
 /* A klamm_done_fn for calls without offsets. Stores the result's code in an int32_t. */
 void note_code(const klamm_partitions_t* offsets, const klamm_error_t* error, void* code);

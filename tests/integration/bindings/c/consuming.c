@@ -74,7 +74,7 @@ void test_fields_of_records(void) {
   CHECK(take_metric(metrics, "record-send-total") >= 2);
 
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
-  klamm_partitions_t* list = one(topic, 0, -1);
+  klamm_partitions_t* list = single_partition(topic, 0, -1);
   OK(klamm_consumer_assign(consumer, list, &error));
   klamm_records_t* records = poll_some(consumer);
   klamm_consumer_free(consumer); /* the records stay valid */
@@ -217,7 +217,7 @@ void test_commits(void) {
   create_topic(topic, 1);
   produce_numbers(topic, 10, 1);
   klamm_consumer_t* consumer = new_consumer(group);
-  klamm_partitions_t *list = one(topic, 0, -1), *committed = NULL;
+  klamm_partitions_t *list = single_partition(topic, 0, -1), *committed = NULL;
   OK(klamm_consumer_assign(consumer, list, &error));
   OK(klamm_consumer_committed(consumer, list, 20000, &committed, &error));
   CHECK(klamm_partitions_count(committed) == 0);
@@ -239,23 +239,24 @@ void test_commits(void) {
   CHECK(klamm_partitions_set_metadata(committed, 1, "", 0, NULL) == KLAMM_ILLEGAL_ARGUMENT);
   klamm_partitions_free(committed);
 
-  klamm_partitions_t* missing = one(new_name("missing"), 0, 1);
+  klamm_partitions_t* missing = single_partition(new_name("missing"), 0, 1);
   klamm_error_t* timeout = NULL;
   CHECK(klamm_consumer_commit_sync(consumer, missing, 2000, &timeout) == KLAMM_REQUEST_TIMED_OUT);
   CHECK(strstr(klamm_error_message(timeout), "UNKNOWN_TOPIC_OR_PARTITION") != NULL);
   klamm_error_free(timeout);
   klamm_partitions_free(missing);
 
-  static int64_t told = -1;
-  OK(klamm_consumer_commit_async(consumer, NULL, on_commit, &told, &error)); /* the position, after all ten records */
-  CHECK(told == -1);
-  for (int tries = 0; told == -1; tries++) {
+  static int64_t reported = -1;
+  OK(klamm_consumer_commit_async(consumer, NULL, on_commit, &reported,
+                                 &error)); /* the position, after all ten records */
+  CHECK(reported == -1);
+  for (int tries = 0; reported == -1; tries++) {
     klamm_records_t* records = NULL;
     CHECK(tries < 300);
     OK(klamm_consumer_poll(consumer, 100, &records, &error));
     klamm_records_free(records);
   }
-  CHECK(told == 10);
+  CHECK(reported == 10);
   OK(klamm_consumer_commit_async(consumer, offsets, NULL, NULL, &error));
   OK(klamm_consumer_close(consumer, KLAMM_DEFAULT_TIMEOUT, &error));
   klamm_consumer_free(consumer);
@@ -273,7 +274,7 @@ void test_positions(void) {
   create_topic(topic, 1);
   produce_numbers(topic, NUMBERS, 1);
   klamm_consumer_t* consumer = new_consumer("positions");
-  klamm_partitions_t *list = one(topic, 0, 4321), *found = NULL, *none = klamm_partitions_new();
+  klamm_partitions_t *list = single_partition(topic, 0, 4321), *found = NULL, *none = klamm_partitions_new();
   int64_t position = -1;
   OK(klamm_consumer_assign(consumer, list, &error));
   OK(klamm_consumer_seek(consumer, topic, 0, 1234, &error));
@@ -292,7 +293,7 @@ void test_positions(void) {
   OK(klamm_consumer_position(consumer, topic, 0, 20000, &position, &error));
   CHECK(position == NUMBERS);
   FAILS(KLAMM_ILLEGAL_STATE, klamm_consumer_seek(consumer, "another", 0, 0, &error));
-  klamm_partitions_t* half = one(topic, 0, 7); /* list order matters, not name order */
+  klamm_partitions_t* half = single_partition(topic, 0, 7); /* list order matters, not name order */
   OK(klamm_partitions_add(half, "another", 0, 0, &error));
   FAILS(KLAMM_ILLEGAL_STATE, klamm_consumer_seek_all(consumer, half, &error));
   CHECK(first_offset(consumer) == 7);
@@ -324,7 +325,7 @@ void test_pause(void) {
   create_topic(topic, 1);
   produce_numbers(topic, 10, 1);
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
-  klamm_partitions_t *list = one(topic, 0, -1), *paused = NULL;
+  klamm_partitions_t *list = single_partition(topic, 0, -1), *paused = NULL;
   klamm_records_t* records = NULL;
   OK(klamm_consumer_assign(consumer, list, &error));
   OK(klamm_consumer_pause(consumer, list, &error));
@@ -350,7 +351,7 @@ void test_halves_of_a_poll(void) {
   create_topic(topic, 1);
   produce_numbers(topic, 10, 1);
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
-  klamm_partitions_t *list = one(topic, 0, -1), *none = klamm_partitions_new();
+  klamm_partitions_t *list = single_partition(topic, 0, -1), *none = klamm_partitions_new();
   klamm_records_t* records = NULL;
   struct pollfd ready = {.events = POLLIN};
   int commits = 0;
@@ -387,7 +388,7 @@ void test_wakeup(void) {
   const char* topic = new_name("silent");
   create_topic(topic, 1);
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
-  klamm_partitions_t* list = one(topic, 0, -1);
+  klamm_partitions_t* list = single_partition(topic, 0, -1);
   klamm_records_t* records = NULL;
   pthread_t thread;
   OK(klamm_consumer_assign(consumer, list, &error));
@@ -416,7 +417,7 @@ void test_two_threads(void) {
   const char* topic = new_name("silent");
   create_topic(topic, 1);
   klamm_consumer_t* consumer = new_consumer(new_name("group"));
-  klamm_partitions_t* list = one(topic, 0, -1);
+  klamm_partitions_t* list = single_partition(topic, 0, -1);
   pthread_t thread;
   void* result = NULL;
   OK(klamm_consumer_assign(consumer, list, &error));

@@ -5,7 +5,7 @@
 static void create_queue(klamm_admin_t* admin, const char* name) {
   create_topic(name, 1);
   produce_numbers(name, 5, 1);
-  klamm_partitions_t* start = one(name, 0, 1);
+  klamm_partitions_t* start = single_partition(name, 0, 1);
   OK(klamm_admin_alter_share_group_offsets(admin, name, start, NULL, NULL, &error));
   klamm_partitions_free(start);
 }

@@ -45,7 +45,8 @@ class EmbeddedCluster : public testing::Test {
     awaitAllBrokers(cluster);
     for (const auto until = std::chrono::steady_clock::now() + 20s; std::chrono::steady_clock::now() < until;) {
       const auto partitions = admin(cluster).describeTopics({topic}).values.at(topic).get().partitions;
-      if (std::all_of(partitions.begin(), partitions.end(), [](const auto& one) { return one.leader.has_value(); }))
+      if (std::all_of(partitions.begin(), partitions.end(),
+                      [](const auto& partition) { return partition.leader.has_value(); }))
         return true;
     }
     return false;

@@ -91,18 +91,18 @@ TEST_F(MemberStart, ADirectoryThatWasMissingForOneStartKeepsItsRecords) {
 }
 
 TEST_F(MemberStart, RemovesTheDirectoryOfATopicRecreatedOnAnotherBroker) {
-  auto one = startBroker(directory_ + "/a");
-  const auto two = startBroker(directory_ + "/two", 2);
-  Admin admin(Config{{"bootstrap.servers", bootstrap(*two)}});
-  Admin(Config{{"bootstrap.servers", bootstrap(*one)}})
+  auto node1 = startBroker(directory_ + "/a");
+  const auto node2 = startBroker(directory_ + "/two", 2);
+  Admin admin(Config{{"bootstrap.servers", bootstrap(*node2)}});
+  Admin(Config{{"bootstrap.servers", bootstrap(*node1)}})
       .createTopics({{.name = "orders", .assignments = {{0, {1}}}}})
       .all.get();
-  test::awaitMetadata(Config{{"bootstrap.servers", bootstrap(*two)}}, 2);
-  ASSERT_TRUE(one->stop());
+  test::awaitMetadata(Config{{"bootstrap.servers", bootstrap(*node2)}}, 2);
+  ASSERT_TRUE(node1->stop());
   ASSERT_TRUE(std::filesystem::exists(directory_ + "/a/orders-0"));
   admin.deleteTopics({"orders"}).all.get();
   admin.createTopics({{.name = "orders", .assignments = {{0, {2}}}}}).all.get();
-  one = startBroker(directory_ + "/a");
+  node1 = startBroker(directory_ + "/a");
   EXPECT_FALSE(std::filesystem::exists(directory_ + "/a/orders-0"));
   EXPECT_TRUE(std::filesystem::exists(directory_ + "/two/orders-0"));
 }

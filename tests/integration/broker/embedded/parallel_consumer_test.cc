@@ -37,8 +37,8 @@ class ParallelRun : public testing::Test {
     throw std::runtime_error(topic + " is empty");
   }
   static double metric(const Parallel& consumer, std::string_view name) {
-    for (const Metric& one : consumer.metrics()) {
-      if (one.name == name) return one.value;
+    for (const Metric& candidate : consumer.metrics()) {
+      if (candidate.name == name) return candidate.value;
     }
     return -1;
   }

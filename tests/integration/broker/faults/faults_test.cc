@@ -296,8 +296,9 @@ TEST_P(EveryWay, DropsOneRequestOrResponseAndRecordsItDespiteAKill) {
   EXPECT_TRUE(exists("stored", 30s));
   cluster().kill(1);
   std::string journal;
-  for (const RecordedRequest& one : cluster().requests({}, 1))
-    journal += fmt::format("{} {} {} {}{};", one.number, one.clientId, one.topics.at(0), one.fault, one.error);
+  for (const RecordedRequest& request : cluster().requests({}, 1))
+    journal += fmt::format("{} {} {} {}{};", request.number, request.clientId, request.topics.at(0), request.fault,
+                           request.error);
   EXPECT_EQ(journal,
             "2 test lost drop-request;3 test stored drop-response;4 test lost hold-request;5 test lost ;"
             "6 a \"b\"\n stored TOPIC_ALREADY_EXISTS;");

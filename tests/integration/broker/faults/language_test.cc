@@ -85,11 +85,11 @@ TEST(RequestSummary, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
 }
 
 TEST(RequestSummary, DependOnTheTypeOfAKeyOrResource) {
-  using Find = protocol::FindCoordinatorRequest;
+  using FindRequest = protocol::FindCoordinatorRequest;
   using testing::ElementsAre;
   const auto of = [](const auto& request) { return summarize(protocol::asMessage(request)); };
-  EXPECT_THAT(of(Find{.key = "old", .coordinatorKeys = {"new"}}).groups, ElementsAre("old", "new"));
-  EXPECT_THAT(of(Find{.key = "old", .keyType = 1, .coordinatorKeys = {"new"}}).groups, ElementsAre());
+  EXPECT_THAT(of(FindRequest{.key = "old", .coordinatorKeys = {"new"}}).groups, ElementsAre("old", "new"));
+  EXPECT_THAT(of(FindRequest{.key = "old", .keyType = 1, .coordinatorKeys = {"new"}}).groups, ElementsAre());
   const RequestSummary configs =
       of(protocol::AlterConfigsRequest{.resources = {{2, "t", {{"k", "v"}}}, {4, "1"}, {32, "g"}}});
   EXPECT_THAT(configs.topics, ElementsAre("t"));

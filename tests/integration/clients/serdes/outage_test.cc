@@ -21,7 +21,7 @@ constexpr std::string_view kSchema = R"("string")";
 constexpr int kFailures = 3;
 
 /// Reaches the registry only after a few attempts at an address where nothing listens.
-struct Recovering final : Deserializer<std::string> {
+struct RecoveringDeserializer final : Deserializer<std::string> {
   std::string deserialize(const DeserializationContext& context, BytesView bytes) override {
     return (++calls <= kFailures ? down : up)->deserialize(context, bytes);
   }
@@ -90,7 +90,7 @@ struct RegistryOutage : ::testing::Test {
   broker::Embedded kafka = broker::Embedded::start();
   Config config = kafka.clientConfig();
   EmbeddedRegistry registry{config};
-  std::shared_ptr<Recovering> reader = std::make_shared<Recovering>();
+  std::shared_ptr<RecoveringDeserializer> reader = std::make_shared<RecoveringDeserializer>();
   std::vector<std::string> seen;
 };
 

@@ -162,35 +162,35 @@ class FaultProxy::Link {
 FaultProxy::FaultProxy(const FaultProxyOptions& options)
     : options_(options), upstreamPort_(options.upstreamPort), port_(options.port) {
   current_.profile = options.profile;
-  orders_.profile = options.profile;
+  requested_.profile = options.profile;
   current_.mode = Mode::Refusing;
   changeMode(Mode::Passing);
   thread_ = std::thread([this] { run(); });
 }
 
 FaultProxy::~FaultProxy() {
-  give([](Orders& orders) { orders.stop = true; });
+  changeControls([](Controls& controls) { controls.stop = true; });
   thread_.join();
 }
 
-void FaultProxy::give(const std::function<void(Orders&)>& change) {
+void FaultProxy::changeControls(const std::function<void(Controls&)>& change) {
   const MutexLock lock(mutex_);
-  change(orders_);
-  const std::uint64_t mine = ++given_;
+  change(requested_);
+  const std::uint64_t mine = ++changesRequested_;
   wake_.signal();
-  obeyed_.wait(mutex_, [&]() KLAMM_REQUIRES(mutex_) { return done_ >= mine; });
+  applied_.wait(mutex_, [&]() KLAMM_REQUIRES(mutex_) { return changesApplied_ >= mine; });
 }
 
 void FaultProxy::setProfile(const FaultProfile& profile) {
-  give([&](Orders& orders) { orders.profile = profile; });
+  changeControls([&](Controls& controls) { controls.profile = profile; });
 }
 
 void FaultProxy::setMode(Mode mode) {
-  give([&](Orders& orders) { orders.mode = mode; });
+  changeControls([&](Controls& controls) { controls.mode = mode; });
 }
 
 void FaultProxy::resetAll() {
-  give([](Orders& orders) { ++orders.resets; });
+  changeControls([](Controls& controls) { ++controls.resets; });
 }
 
 FaultCounts FaultProxy::counts() const {
@@ -215,17 +215,17 @@ void FaultProxy::changeMode(Mode mode) {
   current_.mode = mode;
 }
 
-bool FaultProxy::takeOrders() {
+bool FaultProxy::applyControls() {
   wake_.consume();
   const MutexLock lock(mutex_);
-  if (orders_.resets != current_.resets) {
+  if (requested_.resets != current_.resets) {
     for (const auto& link : links_) link->end(true);
   }
-  changeMode(orders_.mode);
-  current_ = orders_;
+  changeMode(requested_.mode);
+  current_ = requested_;
   for (const auto& link : links_) link->setProfile(current_.profile);
-  done_ = given_;
-  obeyed_.notifyAll();
+  changesApplied_ = changesRequested_;
+  applied_.notifyAll();
   return !current_.stop;
 }
 
@@ -268,7 +268,7 @@ void FaultProxy::run() {
       for (std::size_t i = 0; i < links_.size(); ++i)
         links_[i]->act({polls[2 + 2 * i], polls[3 + 2 * i]}, now, counts_);
     }
-    if (polls[0].revents != 0 && !takeOrders()) return;
+    if (polls[0].revents != 0 && !applyControls()) return;
     if (polls[1].revents != 0 && listener_.get() >= 0) accept();
   }
 }

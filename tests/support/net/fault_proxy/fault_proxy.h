@@ -69,7 +69,7 @@ class FaultProxy {
 
  private:
   class Link;
-  struct Orders {
+  struct Controls {
     FaultProfile profile = {};
     Mode mode = Mode::Passing;
     std::uint64_t resets = 0;
@@ -77,11 +77,11 @@ class FaultProxy {
   };
 
   void run();
-  bool takeOrders();
+  bool applyControls();
   void changeMode(Mode mode);
   void accept();
   /// Changes the controls and waits until the proxy's thread has applied them.
-  void give(const std::function<void(Orders&)>& change);
+  void changeControls(const std::function<void(Controls&)>& change);
 
   const FaultProxyOptions options_;
   std::atomic<std::uint16_t> upstreamPort_;
@@ -89,15 +89,15 @@ class FaultProxy {
   platform::Event wake_;
 
   mutable Mutex mutex_;
-  CondVar obeyed_;
-  Orders orders_ KLAMM_GUARDED_BY(mutex_);
-  std::uint64_t given_ KLAMM_GUARDED_BY(mutex_) = 0;
-  std::uint64_t done_ KLAMM_GUARDED_BY(mutex_) = 0;
+  CondVar applied_;
+  Controls requested_ KLAMM_GUARDED_BY(mutex_);
+  std::uint64_t changesRequested_ KLAMM_GUARDED_BY(mutex_) = 0;
+  std::uint64_t changesApplied_ KLAMM_GUARDED_BY(mutex_) = 0;
   FaultCounts counts_ KLAMM_GUARDED_BY(mutex_);
 
   // Used only by the proxy's thread.
   Socket listener_;
-  Orders current_;
+  Controls current_;
   std::uint64_t accepted_ = 0;
   std::vector<std::unique_ptr<Link>> links_;
   std::thread thread_;
