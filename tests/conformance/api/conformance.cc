@@ -43,7 +43,7 @@ RawClient::RawClient(const std::string& address) {
 
 Buffer RawClient::receiveFrame() {
   Socket::Received received = socket_.receive(Millis(kTimeoutMillis));
-  EXPECT_NE(received.end, Socket::End::Silence) << "no response";
+  EXPECT_NE(received.end, Socket::End::TimedOut) << "no response";
   EXPECT_NE(received.end, Socket::End::Closed) << "the broker closed the connection";
   return std::move(received.frame);
 }

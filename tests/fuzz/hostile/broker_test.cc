@@ -141,7 +141,7 @@ TEST_F(HostileClients, AreClosedForEveryWrongLength) {
     for (std::int16_t version = api->stableVersions.first; version <= api->stableVersions.last; ++version) {
       SCOPED_TRACE(std::string(api->name) + " v" + std::to_string(version));
       AnyMessage message(*api->request);
-      Filled(version, *api->request).fill({message.get().object, api->request->ops});
+      EveryFieldFiller(version, *api->request).fill({message.get().object, api->request->ops});
       const ConstMessage filled = std::as_const(message).get();
       const std::vector<Length> lengths = lengthsOf(filled, version);
       for (std::size_t i = 0; i < lengths.size(); ++i) {
@@ -193,7 +193,7 @@ TEST_F(HostileClients, GetResponsesWhenBytesArriveOneAtATime) {
     for (const std::int16_t version : {api->stableVersions.first, api->stableVersions.last}) {
       SCOPED_TRACE(std::string(api->name) + " v" + std::to_string(version));
       AnyMessage message(*api->request);
-      Filled(version, *api->request).fill({message.get().object, api->request->ops});
+      EveryFieldFiller(version, *api->request).fill({message.get().object, api->request->ops});
       Socket socket = Socket::connect(broker_.port());
       ASSERT_TRUE(socket.sendByteByByte(requestOf(*api, version, encodeWith(std::as_const(message).get(), version))));
       const Socket::Received received = socket.receive(kTestTimeout);
@@ -216,7 +216,7 @@ TEST_F(HostileClients, GetResponsesOrAreClosedForExtremeNumbers) {
   for (const ApiInfo* api : servedApis()) {
     const std::int16_t version = api->stableVersions.last;
     AnyMessage message(*api->request);
-    Filled(version, *api->request).fill({message.get().object, api->request->ops});
+    EveryFieldFiller(version, *api->request).fill({message.get().object, api->request->ops});
     const ConstMessage filled = std::as_const(message).get();
     const std::vector<std::string> numbers = numbersOf(filled, version);
     for (std::size_t which = 0; which < numbers.size(); ++which) {
@@ -226,7 +226,7 @@ TEST_F(HostileClients, GetResponsesOrAreClosedForExtremeNumbers) {
         ASSERT_TRUE(socket.send(
             requestOf(*api, version, encodeWith(filled, version, {.number = NumberChange{which, extreme}}))));
         const Socket::Received received = socket.receive(mayWait.contains(api->key) ? Duration(100ms) : kTestTimeout);
-        EXPECT_TRUE(received.end != Socket::End::Silence || mayWait.contains(api->key));
+        EXPECT_TRUE(received.end != Socket::End::TimedOut || mayWait.contains(api->key));
         ++sent;
       }
     }
@@ -259,9 +259,9 @@ TEST_F(HostileClients, CannotEscapeTheDataDirectoryThroughNames) {
       for (const std::string& name : names) {
         SCOPED_TRACE(std::string(api->name) + " v" + std::to_string(version) + " with '" + name.substr(0, 40) + "'");
         AnyMessage message(*api->request);
-        Filled(version, *api->request, name).fill({message.get().object, api->request->ops});
+        EveryFieldFiller(version, *api->request, name).fill({message.get().object, api->request->ops});
         EXPECT_NE(sendAlone(requestOf(*api, version, encodeWith(std::as_const(message).get(), version))).end,
-                  Socket::End::Silence);
+                  Socket::End::TimedOut);
       }
     }
   }
@@ -303,7 +303,7 @@ TEST_F(HostileClients, AreClosedForUnsupportedApis) {
     for (std::int16_t version = api.versions.first; version <= api.versions.last; ++version) {
       SCOPED_TRACE(std::string(api.name) + " v" + std::to_string(version));
       AnyMessage message(*api.request);
-      Filled(version, *api.request).fill({message.get().object, api.request->ops});
+      EveryFieldFiller(version, *api.request).fill({message.get().object, api.request->ops});
       EXPECT_EQ(sendAlone(requestOf(api, version, encodeWith(std::as_const(message).get(), version))).end,
                 Socket::End::Closed);
       ++notServed;

@@ -51,7 +51,7 @@ TEST(Decoder, RejectsEveryWrongLength) {
   std::size_t worst = 0;
   forEveryMessageAndVersion([&](const MessageInfo& info, std::int16_t version) {
     AnyMessage message(info);
-    Filled(version, info).fill({message.get().object, info.ops});
+    EveryFieldFiller(version, info).fill({message.get().object, info.ops});
     const ConstMessage filled = std::as_const(message).get();
     const auto honest = encodeAny(filled, version);
     ASSERT_TRUE(honest) << honest.error().message();

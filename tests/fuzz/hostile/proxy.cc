@@ -95,7 +95,7 @@ void Proxy::pumpRequests(Link& link) {
     if (isLogin || forged_.contains(pending.api->key)) {
       // This could overtake pending responses, but clients send forged APIs one request at a time.
       AnyMessage made(*pending.api->response);
-      Filled(pending.version, *pending.api->response).fill({made.get().object, pending.api->response->ops});
+      EveryFieldFiller(pending.version, *pending.api->response).fill({made.get().object, pending.api->response->ops});
       if (pending.api->key == ApiKey::SaslHandshake)
         static_cast<SaslHandshakeResponse*>(made.get().object)->errorCode = ErrorCode::None;
       if (pending.api->key == ApiKey::SaslAuthenticate)

@@ -150,7 +150,7 @@ Socket::Received Socket::receive(Duration timeout) {
   const TimePoint deadline = systemClock().now() + timeout;
   // Reads nothing past the frame, so that poll() still reports the next one.
   while (received_ < length_.size() + frame_.size()) {
-    if (isSilentFor(deadline - systemClock().now())) return {End::Silence};
+    if (isSilentFor(deadline - systemClock().now())) return {End::TimedOut};
     const std::span<std::byte> rest = received_ < length_.size()
                                           ? std::span<std::byte>(length_).subspan(received_)
                                           : std::span<std::byte>(frame_).subspan(received_ - length_.size());

@@ -43,9 +43,9 @@ class Socket : public Descriptor {
   /// Only a failing test waits this long.
   static constexpr Duration kDefaultTimeout = std::chrono::seconds(30);
 
-  enum class End : std::uint8_t { Frame, Closed, Silence };
+  enum class End : std::uint8_t { Frame, Closed, TimedOut };
   struct Received {
-    End end = End::Silence;
+    End end = End::TimedOut;
     Buffer frame = {};  ///< without its length
   };
 

@@ -109,7 +109,7 @@ void Peer::pollUntil(const std::string& what, const std::function<bool()>& holds
 void Peer::receiveOn(ClientConnection& line) {
   while (!line.pending.empty()) {
     const auto [end, frame] = line.connection->receive(Duration::zero());
-    if (end == Socket::End::Silence) return;
+    if (end == Socket::End::TimedOut) return;
     const Pending& oldest = line.pending.front();
     responses_[oldest.label] = end == Socket::End::Frame ? oldest.read(frame) : Json("the connection is closed");
     line.pending.pop_front();

@@ -75,7 +75,7 @@ TEST(RequestSummary, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
     for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
       SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
       protocol::test::AnyMessage request(*api.request);
-      hostile::Filled(version, *api.request).fill({request.get().object, api.request->ops});
+      hostile::EveryFieldFiller(version, *api.request).fill({request.get().object, api.request->ops});
       const RequestSummary found = summarize(std::as_const(request).get());
       EXPECT_EQ(found.groups.size(), namesGroups(api.key) ? 1U : 0U);
       EXPECT_LE(found.topics.size(), 1U);
@@ -99,7 +99,7 @@ TEST(RequestSummary, DependOnTheTypeOfAKeyOrResource) {
 /// Returns the error response to a request with one entry in every list, as a client would decode it.
 std::string errorResponseAsJson(const protocol::ApiInfo& api, std::int16_t version) {
   protocol::test::AnyMessage request(*api.request), response(*api.response), decoded(*api.response);
-  hostile::Filled(version, *api.request).fill({request.get().object, api.request->ops});
+  hostile::EveryFieldFiller(version, *api.request).fill({request.get().object, api.request->ops});
   EXPECT_TRUE(fillErrorResponse(std::as_const(request).get(), response.get(), version, ErrorCode::PolicyViolation));
   const auto bytes = protocol::test::encodeAny(std::as_const(response).get(), version);
   if (!bytes) return bytes.error().message();
