@@ -18,7 +18,7 @@
 #include "protocol/32_describe_configs.h"
 #include "protocol/decode_limits.h"
 #include "protocol/frame.h"
-#include "support/fixtures/filled.h"
+#include "support/fixtures/every_field_filler.h"
 #include "support/fixtures/random_message.h"
 #include "support/net/socket.h"
 #include "support/process/allocations.h"

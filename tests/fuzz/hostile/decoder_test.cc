@@ -8,12 +8,12 @@
 
 #include "base/bytes.h"
 #include "base/utf8.h"
-#include "fuzz/hostile/bomb.h"
 #include "fuzz/hostile/claims.h"
+#include "fuzz/hostile/long_array_filler.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/api_table.h"
 #include "protocol/decode_limits.h"
-#include "support/fixtures/filled.h"
+#include "support/fixtures/every_field_filler.h"
 #include "support/fixtures/random_message.h"
 #include "support/process/allocations.h"
 

@@ -5,7 +5,7 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/36_sasl_authenticate.h"
 #include "protocol/frame.h"
-#include "support/fixtures/filled.h"
+#include "support/fixtures/every_field_filler.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {

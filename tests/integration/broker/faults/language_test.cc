@@ -9,7 +9,7 @@
 #include "protocol/10_find_coordinator.h"
 #include "protocol/33_alter_configs.h"
 #include "protocol/api_table.h"
-#include "support/fixtures/filled.h"
+#include "support/fixtures/every_field_filler.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::broker::faults {
