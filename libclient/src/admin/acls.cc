@@ -157,7 +157,7 @@ void createAcls(Router& router, std::vector<AclBinding> acls, const AdminOptions
       return;
     }
     for (std::size_t i = 0; i < std::min(acls.size(), response->results.size()); ++i)
-      collector->fail(acls[i], errorOf(response->results[i].errorCode, response->results[i].errorMessage));
+      collector->complete(acls[i], errorOf(response->results[i].errorCode, response->results[i].errorMessage));
   };
   RoutedCall<CreateAclsRequest>::start(router, std::move(spec));
 }

@@ -482,7 +482,7 @@ AdminResult<std::string, void> Admin::alterUserScramCredentials(std::vector<User
                                                                 AdminOptions options) {
   std::vector<std::string> users;
   for (const auto& alteration : alterations)
-    users.push_back(std::visit([](const auto& one) { return one.user; }, alteration));
+    users.push_back(std::visit([](const auto& change) { return change.user; }, alteration));
   return keyed<std::string, void>(calls_, users, [&](auto done) {
     backend_->alterUserScramCredentials(std::move(alterations), options, std::move(done));
   });

@@ -21,7 +21,8 @@ Result<NodeId> Router::nodeAt(const std::string& address) {
     return fail(ErrorCode::IllegalArgument, "the address '" + address + "' is not HOST:PORT");
   const NodeId node = client::kFirstDirectNode - static_cast<NodeId>(directNodes_.size());
   client_.network().learn({{.id = node, .host = endpoints->front().host, .port = endpoints->front().port}});
-  return directNodes_[address] = node;
+  directNodes_[address] = node;
+  return node;
 }
 
 void Router::resolve(const Route& route, TimePoint deadline, std::function<void(Result<NodeId>)> found) {
@@ -76,7 +77,9 @@ void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) 
   }
   client_.loop().schedule(until, [this, weak = std::weak_ptr(call)] {
     const auto due = weak.lock();
-    if (due && pendingRetries_.erase(due) != 0) due->retry();
+    if (!due) return;
+    const bool wasPending = pendingRetries_.erase(due) != 0;
+    if (wasPending) due->retry();
   });
   pendingRetries_.insert(std::move(call));
 }
@@ -84,7 +87,7 @@ void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) 
 void Router::report(const std::string& name, NodeId node, const Error& error, std::optional<TimePoint>& since) {
   const client::StallLog::Subject call(name);
   if (!error) {
-    since ? calls_.succeed(call, client_.loop().now()) : void();
+    if (since) calls_.succeed(call, client_.loop().now());
     return;
   }
   const TimePoint now = client_.loop().now();

@@ -40,12 +40,14 @@ struct Route {
   client::CoordinatorType coordinatorType = client::CoordinatorType::Group;
 
   [[nodiscard]] static Route anyNode() { return {}; }
-  [[nodiscard]] static Route controller() { return {Kind::Controller, {}, -1}; }
-  [[nodiscard]] static Route coordinatorOf(std::string group) { return {Kind::Coordinator, std::move(group), -1}; }
+  [[nodiscard]] static Route controller() { return {.kind = Kind::Controller}; }
+  [[nodiscard]] static Route coordinatorOf(std::string group) {
+    return {.kind = Kind::Coordinator, .key = std::move(group)};
+  }
   [[nodiscard]] static Route transactionCoordinatorOf(std::string id) {
     return {.kind = Kind::Coordinator, .key = std::move(id), .coordinatorType = client::CoordinatorType::Transaction};
   }
-  [[nodiscard]] static Route to(NodeId node) { return {Kind::Node, {}, node}; }
+  [[nodiscard]] static Route to(NodeId node) { return {.kind = Kind::Node, .node = node}; }
   /// Replaces the route with the option `address`, if that is set.
   [[nodiscard]] Route orAddress(const std::string& address) && {
     return address.empty()
@@ -74,7 +76,8 @@ class RetryPolicy {
     const bool counts = wasSent && error.code() != ErrorCode::ThrottlingQuotaExceeded;
     if (!error.retriable() || (counts && retries_ == 0)) return std::nullopt;
     if (counts) --retries_;
-    const TimePoint next = now + backoff_.after(static_cast<std::uint32_t>(++failures_), random);
+    ++failures_;
+    const TimePoint next = now + backoff_.after(static_cast<std::uint32_t>(failures_), random);
     return next < deadline_ ? std::optional(next) : std::nullopt;
   }
   /// Returns the error to report after the last attempt. A transient error becomes a timeout.
@@ -269,7 +272,8 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
     if (spec_.route.kind == Route::Kind::Address) return giveUp(error);
     client::Client& client = router_.client();
     // A health check of one broker must be able to fail quickly.
-    const bool counts = std::exchange(wasSent_, false) || spec_.route.kind == Route::Kind::Node;
+    const bool counts = wasSent_ || spec_.route.kind == Route::Kind::Node;
+    wasSent_ = false;
     const auto next = policy_.nextAttempt(error, client.loop().now(), systemRandom(), counts);
     router_.invalidate(spec_.route, error);
     if (!next) return spec_.done(fail(policy_.finalError(spec_.name, error)));

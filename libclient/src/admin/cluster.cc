@@ -123,10 +123,10 @@ DescribeConfigsRequest describeConfigsRequest(const std::vector<ConfigResource>&
   request.includeDocumentation = options.includeDocumentation &&
                                  protocol::versions::describe_configs_request::kIncludeDocumentation.contains(version);
   for (const ConfigResource& resource : resources) {
-    auto& one = request.resources.emplace_back();
-    one.resourceType = static_cast<std::int8_t>(resource.type);
-    one.resourceName = resource.name;
-    one.configurationKeys.reset();
+    auto& entry = request.resources.emplace_back();
+    entry.resourceType = static_cast<std::int8_t>(resource.type);
+    entry.resourceName = resource.name;
+    entry.configurationKeys.reset();
   }
   return request;
 }
@@ -282,7 +282,7 @@ void incrementalAlterConfigs(Router& router, std::map<ConfigResource, std::vecto
         return;
       }
       for (const auto& result : response->responses)
-        collector->fail(resourceOf(result), errorOf(result.errorCode, result.errorMessage));
+        collector->complete(resourceOf(result), errorOf(result.errorCode, result.errorMessage));
     };
     RoutedCall<Request>::start(router, std::move(spec));
   }

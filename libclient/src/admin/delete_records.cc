@@ -23,9 +23,9 @@ void deleteRecords(Router& router, std::map<TopicPartition, RecordsToDelete> par
   spec.read = [](const Request::Response& response) {
     Outcomes<TopicPartition, DeletedRecords> outcomes;
     for (const auto& topic : response.topics) {
-      for (const auto& one : topic.partitions) {
-        const TopicPartition partition{topic.name, one.partitionIndex};
-        outcomes[partition] = {errorOf(one.errorCode, std::nullopt, partition), {one.lowWatermark}};
+      for (const auto& result : topic.partitions) {
+        const TopicPartition partition{topic.name, result.partitionIndex};
+        outcomes[partition] = {errorOf(result.errorCode, std::nullopt, partition), {result.lowWatermark}};
       }
     }
     return outcomes;

@@ -55,12 +55,12 @@ TopicDescription descriptionOf(const Nodes& nodes, const MetadataResponse::Metad
   topic.name = from.name.value_or("");
   topic.topicId = idText(from.topicId);
   topic.isInternal = from.isInternal;
-  for (const auto& one : from.partitions) {
+  for (const auto& partition : from.partitions) {
     TopicPartitionInfo info;
-    info.partition = one.partitionIndex;
-    info.leader = leaderOf(nodes, one.leaderId);
-    info.replicas = nodesOf(nodes, one.replicaNodes);
-    info.isr = nodesOf(nodes, one.isrNodes);
+    info.partition = partition.partitionIndex;
+    info.leader = leaderOf(nodes, partition.leaderId);
+    info.replicas = nodesOf(nodes, partition.replicaNodes);
+    info.isr = nodesOf(nodes, partition.isrNodes);
     topic.partitions.push_back(std::move(info));
   }
   std::sort(topic.partitions.begin(), topic.partitions.end(),
@@ -168,7 +168,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
       topic.value.name = *from.name;
       topic.value.topicId = idText(from.topicId);
       topic.value.isInternal = from.isInternal;
-      for (const auto& one : from.partitions) topic.value.partitions.push_back(partitionOf(nodes_, one));
+      for (const auto& partition : from.partitions) topic.value.partitions.push_back(partitionOf(nodes_, partition));
     }
   }
   void publish() {

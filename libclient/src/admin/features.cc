@@ -15,12 +15,12 @@ using protocol::UpdateFeaturesResponse;
 
 FeatureMetadata featuresOf(const ApiVersionsResponse& response) {
   FeatureMetadata features;
-  for (const auto& one : response.finalizedFeatures)
-    features.finalizedFeatures[one.name] = {one.minVersionLevel, one.maxVersionLevel};
+  for (const auto& feature : response.finalizedFeatures)
+    features.finalizedFeatures[feature.name] = {feature.minVersionLevel, feature.maxVersionLevel};
   if (response.finalizedFeaturesEpoch >= 0) features.finalizedFeaturesEpoch = response.finalizedFeaturesEpoch;
-  for (const auto& one : response.supportedFeatures)
-    features.supportedFeatures[one.name] = {one.minVersion, one.maxVersion};
-  for (const auto& one : response.apiKeys) features.apiVersions[one.apiKey] = {one.minVersion, one.maxVersion};
+  for (const auto& feature : response.supportedFeatures)
+    features.supportedFeatures[feature.name] = {feature.minVersion, feature.maxVersion};
+  for (const auto& api : response.apiKeys) features.apiVersions[api.apiKey] = {api.minVersion, api.maxVersion};
   return features;
 }
 
@@ -75,10 +75,10 @@ void updateFeatures(Router& router, std::map<std::string, FeatureUpdate> updates
   UpdateFeaturesRequest request;
   request.validateOnly = options.validateOnly;
   for (const auto& [feature, update] : updates) {
-    auto& one = request.featureUpdates.emplace_back();
-    one.feature = feature;
-    one.maxVersionLevel = update.maxVersionLevel;
-    one.upgradeType = static_cast<std::int8_t>(update.upgradeType);
+    auto& entry = request.featureUpdates.emplace_back();
+    entry.feature = feature;
+    entry.maxVersionLevel = update.maxVersionLevel;
+    entry.upgradeType = static_cast<std::int8_t>(update.upgradeType);
   }
   auto spec =
       specOf<UpdateFeaturesRequest>(router, "updating features", Route::controller().orActiveController(), options);
@@ -98,7 +98,7 @@ void updateFeatures(Router& router, std::map<std::string, FeatureUpdate> updates
       return;
     }
     for (const auto& result : response->results)
-      collector->fail(result.feature, errorOf(result.errorCode, result.errorMessage));
+      collector->complete(result.feature, errorOf(result.errorCode, result.errorMessage));
   };
   RoutedCall<UpdateFeaturesRequest>::start(router, std::move(spec));
 }

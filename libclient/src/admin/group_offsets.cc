@@ -20,9 +20,10 @@ using PartitionsByTopic = std::map<std::string, std::vector<std::int32_t>>;
 
 PartitionsByTopic byTopic(const TopicPartitions& partitions) {
   PartitionsByTopic topics;
-  for (const TopicPartition& one : partitions) {
-    auto& indexes = topics[one.topic];
-    if (std::find(indexes.begin(), indexes.end(), one.partition) == indexes.end()) indexes.push_back(one.partition);
+  for (const TopicPartition& partition : partitions) {
+    auto& indexes = topics[partition.topic];
+    if (std::find(indexes.begin(), indexes.end(), partition.partition) == indexes.end())
+      indexes.push_back(partition.partition);
   }
   return topics;
 }
@@ -44,11 +45,11 @@ OffsetFetchRequest offsetFetch(const std::string& group, const std::optional<Top
     }
     return request;
   }
-  auto& one = request.groups.emplace_back();
-  one.groupId = group;
-  one.topics.reset();
+  auto& entry = request.groups.emplace_back();
+  entry.groupId = group;
+  entry.topics.reset();
   if (!partitions) return request;
-  auto& topics = one.topics.emplace();
+  auto& topics = entry.topics.emplace();
   for (auto& [name, indexes] : byTopic(*partitions)) {
     auto& topic = topics.emplace_back();
     topic.name = name;
@@ -61,16 +62,16 @@ OffsetFetchRequest offsetFetch(const std::string& group, const std::optional<Top
 template <class Topics>
 Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
   for (const auto& topic : topics) {
-    for (const auto& one : topic.partitions) {
-      if (one.errorCode == ErrorCode::UnknownTopicOrPartition) continue;   // it has no committed offset
-      if (one.errorCode == ErrorCode::TopicAuthorizationFailed) continue;  // as when all offsets are listed
-      if (one.errorCode != ErrorCode::None)
-        return client::errorAbout(one.errorCode, TopicPartition{topic.name, one.partitionIndex}.toString());
-      if (one.committedOffset < 0) continue;
-      auto& committed = offsets[{topic.name, one.partitionIndex}];
-      committed.offset = one.committedOffset;
-      if (one.committedLeaderEpoch >= 0) committed.leaderEpoch = one.committedLeaderEpoch;
-      committed.metadata = one.metadata.value_or("");
+    for (const auto& partition : topic.partitions) {
+      if (partition.errorCode == ErrorCode::UnknownTopicOrPartition) continue;   // it has no committed offset
+      if (partition.errorCode == ErrorCode::TopicAuthorizationFailed) continue;  // as when all offsets are listed
+      if (partition.errorCode != ErrorCode::None)
+        return client::errorAbout(partition.errorCode, TopicPartition{topic.name, partition.partitionIndex}.toString());
+      if (partition.committedOffset < 0) continue;
+      auto& committed = offsets[{topic.name, partition.partitionIndex}];
+      committed.offset = partition.committedOffset;
+      if (partition.committedLeaderEpoch >= 0) committed.leaderEpoch = partition.committedLeaderEpoch;
+      committed.metadata = partition.metadata.value_or("");
     }
   }
   return Error();
@@ -121,7 +122,7 @@ void listConsumerGroupOffsets(Router& router, std::map<std::string, std::optiona
 void deleteConsumerGroupOffsets(Router& router, std::string group, TopicPartitions partitions,
                                 const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
   auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
-  for (const TopicPartition& one : partitions) collector->expect(one);
+  for (const TopicPartition& partition : partitions) collector->expect(partition);
   auto spec =
       specOf<OffsetDeleteRequest>(router, "deleting consumer group offsets", Route::coordinatorOf(group), options);
   spec.build = [group, topics = byTopic(partitions)](std::int16_t) -> Result<OffsetDeleteRequest> {
@@ -147,7 +148,8 @@ void deleteConsumerGroupOffsets(Router& router, std::string group, TopicPartitio
       return;
     }
     for (const auto& topic : response->topics) {
-      for (const auto& one : topic.partitions) collector->fail({topic.name, one.partitionIndex}, one.errorCode);
+      for (const auto& result : topic.partitions)
+        collector->complete({topic.name, result.partitionIndex}, result.errorCode);
     }
   };
   RoutedCall<OffsetDeleteRequest>::start(router, std::move(spec));
@@ -158,7 +160,7 @@ void alterConsumerGroupOffsets(Router& router, std::string group, OffsetMap offs
   auto collector = std::make_shared<ResultCollector<TopicPartition, Nothing>>(std::move(done));
   if (offsets.empty()) return;
   for (const auto& [partition, committed] : offsets) collector->expect(partition);
-  const auto isNegative = [](const auto& one) { return one.second.offset < 0; };
+  const auto isNegative = [](const auto& entry) { return entry.second.offset < 0; };
   if (std::any_of(offsets.begin(), offsets.end(), isNegative)) {  // a broker would read -1 as "no offset"
     collector->failRest(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
     return;
@@ -170,11 +172,11 @@ void alterConsumerGroupOffsets(Router& router, std::string group, OffsetMap offs
   for (const auto& [partition, committed] : offsets) {
     auto& topic = topics[partition.topic];
     topic.name = partition.topic;
-    auto& one = topic.partitions.emplace_back();
-    one.partitionIndex = partition.partition;
-    one.committedOffset = committed.offset;
-    one.committedLeaderEpoch = committed.leaderEpoch.value_or(-1);
-    one.committedMetadata = committed.metadata;
+    auto& entry = topic.partitions.emplace_back();
+    entry.partitionIndex = partition.partition;
+    entry.committedOffset = committed.offset;
+    entry.committedLeaderEpoch = committed.leaderEpoch.value_or(-1);
+    entry.committedMetadata = committed.metadata;
   }
   for (auto& [name, topic] : topics) request.topics.push_back(std::move(topic));
   auto spec = specOf<OffsetCommitRequest>(router, "altering consumer group offsets",
@@ -183,11 +185,11 @@ void alterConsumerGroupOffsets(Router& router, std::string group, OffsetMap offs
   spec.build = [request](std::int16_t) -> Result<OffsetCommitRequest> { return request; };
   spec.retriableError = [](const auto& response) {
     for (const auto& topic : response.topics) {
-      for (const auto& one : topic.partitions) {
-        if (one.errorCode == ErrorCode::UnknownTopicOrPartition)
+      for (const auto& result : topic.partitions) {
+        if (result.errorCode == ErrorCode::UnknownTopicOrPartition)
           continue;  // a consumer retries this, but here it is final
-        if (Error error = errorIfRebalancing(one.errorCode)) return error;
-        if (Error error = errorIfRetriable(protocol::ApiKey::OffsetCommit, one.errorCode)) return error;
+        if (Error error = errorIfRebalancing(result.errorCode)) return error;
+        if (Error error = errorIfRetriable(protocol::ApiKey::OffsetCommit, result.errorCode)) return error;
       }
     }
     return Error();
@@ -198,7 +200,8 @@ void alterConsumerGroupOffsets(Router& router, std::string group, OffsetMap offs
       return;
     }
     for (const auto& topic : response->topics) {
-      for (const auto& one : topic.partitions) collector->fail({topic.name, one.partitionIndex}, one.errorCode);
+      for (const auto& result : topic.partitions)
+        collector->complete({topic.name, result.partitionIndex}, result.errorCode);
     }
   };
   RoutedCall<OffsetCommitRequest>::start(router, std::move(spec));

@@ -78,7 +78,7 @@ ShareGroupDescription descriptionOf(const protocol::ShareGroupDescribeResponse::
                               .state = from.groupState,
                               .groupEpoch = from.groupEpoch,
                               .targetAssignmentEpoch = from.assignmentEpoch};
-  for (const auto& one : from.members) group.members.push_back(memberOf(one));
+  for (const auto& member : from.members) group.members.push_back(memberOf(member));
   return group;
 }
 
@@ -90,11 +90,11 @@ ConsumerGroupDescription descriptionOf(const ConsumerGroupDescribeResponse::Desc
   group.state = from.groupState;
   group.groupEpoch = from.groupEpoch;
   group.targetAssignmentEpoch = from.assignmentEpoch;
-  for (const auto& one : from.members) {
-    MemberDescription member = memberOf(one);
-    member.groupInstanceId = one.instanceId;
-    member.targetAssignment = partitionsOf(one.targetAssignment.topicPartitions);
-    if (one.memberType >= 0) member.upgraded = one.memberType == kConsumerMemberType;
+  for (const auto& described : from.members) {
+    MemberDescription member = memberOf(described);
+    member.groupInstanceId = described.instanceId;
+    member.targetAssignment = partitionsOf(described.targetAssignment.topicPartitions);
+    if (described.memberType >= 0) member.upgraded = described.memberType == kConsumerMemberType;
     group.members.push_back(std::move(member));
   }
   return group;
@@ -106,13 +106,13 @@ ClassicGroupDescription descriptionOf(const DescribeGroupsResponse::DescribedGro
   group.protocol = from.protocolType;
   group.protocolData = from.protocolData;
   group.state = from.groupState;
-  for (const auto& one : from.members) {
+  for (const auto& described : from.members) {
     MemberDescription member;
-    member.memberId = one.memberId;
-    member.groupInstanceId = one.groupInstanceId;
-    member.clientId = one.clientId;
-    member.host = one.clientHost;
-    if (isOfConsumers(from.protocolType)) member.assignment = classicAssignment(one.memberAssignment);
+    member.memberId = described.memberId;
+    member.groupInstanceId = described.groupInstanceId;
+    member.clientId = described.clientId;
+    member.host = described.clientHost;
+    if (isOfConsumers(from.protocolType)) member.assignment = classicAssignment(described.memberAssignment);
     group.members.push_back(std::move(member));
   }
   return group;
@@ -246,8 +246,8 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
     }
     for (const auto& member : response->members) {
       const Error error(member.errorCode);
-      collector->fail(memberNameOf(member),
-                      error ? client::errorAbout(error, "member '" + memberNameOf(member) + "'") : error);
+      collector->complete(memberNameOf(member),
+                          error ? client::errorAbout(error, "member '" + memberNameOf(member) + "'") : error);
     }
   };
   RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));
@@ -271,7 +271,7 @@ void deleteGroups(Router& router, const std::string& name, std::vector<std::stri
         return;
       }
       for (const auto& result : response->results)
-        collector->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
+        collector->complete(result.groupId, errorOf(result.errorCode, result.errorMessage));
     };
     RoutedCall<protocol::DeleteGroupsRequest>::start(router, std::move(spec));
   }
@@ -282,8 +282,9 @@ constexpr const char* kOnlyOldType = "classic";
 
 /// Only brokers with v5 get the filters, because v4 minds the case of a state. So we always filter the response too.
 bool matchesFilter(const std::vector<std::string>& wanted, const std::string& actual) {
-  return wanted.empty() || std::any_of(wanted.begin(), wanted.end(),
-                                       [&](const std::string& one) { return lowerCase(one) == lowerCase(actual); });
+  return wanted.empty() || std::any_of(wanted.begin(), wanted.end(), [&](const std::string& allowed) {
+           return lowerCase(allowed) == lowerCase(actual);
+         });
 }
 
 /// Collects the groups from all brokers. One failure fails the call, because a partial list would look complete.

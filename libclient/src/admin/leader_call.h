@@ -97,10 +97,10 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     for (const auto& topic : response.topics) {
       if (!topic.name) continue;
       if (topic.errorCode != ErrorCode::None) failTopic(*topic.name, topic.errorCode);
-      for (const auto& one : topic.partitions) {
-        const TopicPartition partition{*topic.name, one.partitionIndex};
+      for (const auto& described : topic.partitions) {
+        const TopicPartition partition{*topic.name, described.partitionIndex};
         if (!pending_.contains(partition)) continue;
-        if (const NodeId node = spec_->replica.value_or(one.leaderId); node >= 0)
+        if (const NodeId node = spec_->replica.value_or(described.leaderId); node >= 0)
           byLeader[node].push_back(partition);
         else
           lastErrors_[partition] = client::errorAbout(ErrorCode::LeaderNotAvailable, partition.toString());

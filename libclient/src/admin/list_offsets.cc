@@ -29,10 +29,11 @@ static_assert(OffsetSpec::earliestPendingUpload().timestamp == protocol::kEarlie
 Outcomes<TopicPartition, ListedOffset> listedOffsetsIn(const ListOffsetsResponse& response) {
   Outcomes<TopicPartition, ListedOffset> outcomes;
   for (const auto& topic : response.topics) {
-    for (const auto& one : topic.partitions) {
-      const TopicPartition partition{topic.name, one.partitionIndex};
-      const auto epoch = one.leaderEpoch >= 0 ? std::optional(one.leaderEpoch) : std::nullopt;
-      outcomes[partition] = {errorOf(one.errorCode, std::nullopt, partition), {one.offset, one.timestamp, epoch}};
+    for (const auto& result : topic.partitions) {
+      const TopicPartition partition{topic.name, result.partitionIndex};
+      const auto epoch = result.leaderEpoch >= 0 ? std::optional(result.leaderEpoch) : std::nullopt;
+      outcomes[partition] = {errorOf(result.errorCode, std::nullopt, partition),
+                             {result.offset, result.timestamp, epoch}};
     }
   }
   return outcomes;
@@ -62,10 +63,10 @@ void listOffsets(Router& router, std::map<TopicPartition, OffsetSpec> partitions
     if (readCommitted) call.minVersion = protocol::versions::list_offsets_request::kIsolationLevel.first;
     for (const TopicPartition& partition : hosted) {
       auto& topic = entryFor(request.topics, &ListOffsetsRequest::ListOffsetsTopic::name, partition.topic);
-      auto& one = topic.partitions.emplace_back();
-      one.partitionIndex = partition.partition;
-      one.timestamp = wanted.at(partition).timestamp;
-      call.minVersion = std::max(call.minVersion, protocol::firstListOffsetsVersion(one.timestamp).value_or(0));
+      auto& entry = topic.partitions.emplace_back();
+      entry.partitionIndex = partition.partition;
+      entry.timestamp = wanted.at(partition).timestamp;
+      call.minVersion = std::max(call.minVersion, protocol::firstListOffsetsVersion(entry.timestamp).value_or(0));
     }
     return request;
   };

@@ -36,8 +36,9 @@ Result<LogDirs> logDirsOf(const Result<DescribeRequest::Response>& response) {
     if (result.usableBytes >= 0) logDir.usableBytes = result.usableBytes;
     logDir.isCordoned = result.isCordoned;
     for (const auto& topic : result.topics) {
-      for (const auto& one : topic.partitions)
-        logDir.replicaInfos[{topic.name, one.partitionIndex}] = {one.partitionSize, one.offsetLag, one.isFutureKey};
+      for (const auto& replica : topic.partitions)
+        logDir.replicaInfos[{topic.name, replica.partitionIndex}] = {replica.partitionSize, replica.offsetLag,
+                                                                     replica.isFutureKey};
     }
   }
   return logDirs;
@@ -51,8 +52,13 @@ Result<ReplicaLogDirInfo> locate(const TopicPartitionReplica& replica, const Res
       return fail(client::errorAbout(logDir.error, "log directory " + path));
     const auto found = logDir.replicaInfos.find({replica.topic, replica.partition});
     if (found == logDir.replicaInfos.end()) continue;
-    (found->second.isFuture ? info.futureLogDir : info.currentLogDir) = path;
-    (found->second.isFuture ? info.futureOffsetLag : info.currentOffsetLag) = found->second.offsetLag;
+    if (found->second.isFuture) {
+      info.futureLogDir = path;
+      info.futureOffsetLag = found->second.offsetLag;
+    } else {
+      info.currentLogDir = path;
+      info.currentOffsetLag = found->second.offsetLag;
+    }
   }
   return info;
 }
@@ -143,7 +149,7 @@ void alterReplicaLogDirs(Router& router, std::map<TopicPartitionReplica, std::st
       }
       for (const auto& topic : response->results) {
         for (const auto& result : topic.partitions)
-          collector->fail({topic.topicName, result.partitionIndex, node}, result.errorCode);
+          collector->complete({topic.topicName, result.partitionIndex, node}, result.errorCode);
       }
     };
     RoutedCall<AlterRequest>::start(router, std::move(spec));

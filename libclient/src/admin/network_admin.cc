@@ -36,7 +36,8 @@ Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Admin);
   static std::atomic<int> count = 0;  // as in Java, so that clients share no quota
-  auto parsed = client::clientSettings(checked.config(), ClientKind::Admin, "adminclient-" + std::to_string(++count));
+  const int number = ++count;
+  auto parsed = client::clientSettings(checked.config(), ClientKind::Admin, "adminclient-" + std::to_string(number));
   checked.add(parsed);
   KLAMM_TRY(checked.status());
   client::ClientSettings settings = *std::move(parsed);

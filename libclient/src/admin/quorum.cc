@@ -20,12 +20,12 @@ std::optional<std::int64_t> timestampOf(std::int64_t value) { return value < 0 ?
 
 std::vector<QuorumInfo::ReplicaState> statesOf(const std::vector<DescribeQuorumResponse::ReplicaState>& from) {
   std::vector<QuorumInfo::ReplicaState> states;
-  for (const auto& one : from) {
-    states.push_back({.replicaId = one.replicaId,
-                      .directoryId = idText(one.replicaDirectoryId),
-                      .logEndOffset = one.logEndOffset,
-                      .lastFetchTimestamp = timestampOf(one.lastFetchTimestamp),
-                      .lastCaughtUpTimestamp = timestampOf(one.lastCaughtUpTimestamp)});
+  for (const auto& replica : from) {
+    states.push_back({.replicaId = replica.replicaId,
+                      .directoryId = idText(replica.replicaDirectoryId),
+                      .logEndOffset = replica.logEndOffset,
+                      .lastFetchTimestamp = timestampOf(replica.lastFetchTimestamp),
+                      .lastCaughtUpTimestamp = timestampOf(replica.lastCaughtUpTimestamp)});
   }
   return states;
 }

@@ -62,7 +62,8 @@ void alterClientQuotas(Router& router, std::vector<ClientQuotaAlteration> altera
     collector->expect(alteration.entity);
     auto& entry = request.entries.emplace_back();
     for (const auto& [type, name] : alteration.entity.entries) entry.entity.push_back({type, name});
-    for (const auto& [key, value] : alteration.ops) entry.ops.push_back({key, value.value_or(0), !value});
+    for (const auto& [key, value] : alteration.ops)
+      entry.ops.push_back({.key = key, .value = value.value_or(0), .remove = !value});
   }
   auto spec = specOf<AlterClientQuotasRequest>(router, "altering client quotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterClientQuotasRequest> { return request; };
@@ -72,7 +73,7 @@ void alterClientQuotas(Router& router, std::vector<ClientQuotaAlteration> altera
       return;
     }
     for (const auto& entry : response->entries)
-      collector->fail(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
+      collector->complete(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
   };
   RoutedCall<AlterClientQuotasRequest>::start(router, std::move(spec));
 }

@@ -41,7 +41,7 @@ void takeResults(ResultCollector<TopicPartition, Nothing>& collector, const Topi
   }
   for (const auto& topic : response->responses) {
     for (const auto& result : topic.partitions)
-      collector.fail({topic.name, result.partitionIndex}, errorOf(result.errorCode, result.errorMessage));
+      collector.complete({topic.name, result.partitionIndex}, errorOf(result.errorCode, result.errorMessage));
   }
 }
 
@@ -137,8 +137,9 @@ void listPartitionReassignments(Router& router, std::optional<TopicPartitions> p
     }
     std::map<TopicPartition, PartitionReassignment> found;
     for (const auto& topic : response->topics) {
-      for (const auto& one : topic.partitions)
-        found[{topic.name, one.partitionIndex}] = {one.replicas, one.addingReplicas, one.removingReplicas};
+      for (const auto& partition : topic.partitions)
+        found[{topic.name, partition.partitionIndex}] = {partition.replicas, partition.addingReplicas,
+                                                         partition.removingReplicas};
     }
     done({Error(), std::move(found)});
   };

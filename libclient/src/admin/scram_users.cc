@@ -61,7 +61,9 @@ AlterUserScramCredentialsRequest alterationRequest(const std::vector<UserScramCr
   const auto add = [&](const auto& alteration) {
     collector.expect(alteration.user);
     const Status added = addAlteration(request, alteration);
-    if (!added && rejected.insert(alteration.user).second) collector.fail(alteration.user, added.error());
+    if (added) return;
+    const bool isFirstError = rejected.insert(alteration.user).second;
+    if (isFirstError) collector.fail(alteration.user, added.error());
   };
   for (const UserScramCredentialAlteration& alteration : alterations) std::visit(add, alteration);
   const auto isRejected = [&](const auto& entry) { return rejected.contains(entry.name); };
@@ -128,7 +130,7 @@ void alterUserScramCredentials(Router& router, std::vector<UserScramCredentialAl
       return;
     }
     for (const auto& result : response->results)
-      collector->fail(result.user, errorOf(result.errorCode, result.errorMessage));
+      collector->complete(result.user, errorOf(result.errorCode, result.errorMessage));
   };
   RoutedCall<AlterUserScramCredentialsRequest>::start(router, std::move(spec));
 }

@@ -28,9 +28,9 @@ DescribeShareRequest listRequest(const std::string& group, const std::optional<T
   entry.topics.reset();
   if (!partitions) return request;
   auto& topics = entry.topics.emplace();
-  for (const TopicPartition& one : std::set(partitions->begin(), partitions->end())) {
-    entryFor(topics, &DescribeShareRequest::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
-        .partitions.push_back(one.partition);
+  for (const TopicPartition& partition : std::set(partitions->begin(), partitions->end())) {
+    entryFor(topics, &DescribeShareRequest::DescribeShareGroupOffsetsRequestTopic::topicName, partition.topic)
+        .partitions.push_back(partition.partition);
   }
   return request;
 }
@@ -38,14 +38,14 @@ DescribeShareRequest listRequest(const std::string& group, const std::optional<T
 ShareGroupOffsets offsetsOf(const DescribeShareRequest::Response::DescribeShareGroupOffsetsResponseGroup& group) {
   ShareGroupOffsets offsets;
   for (const auto& topic : group.topics) {
-    for (const auto& one : topic.partitions) {
-      const TopicPartition partition{topic.topicName, one.partitionIndex};
+    for (const auto& result : topic.partitions) {
+      const TopicPartition partition{topic.topicName, result.partitionIndex};
       SharePartitionOffsetInfo& info = offsets[partition];
-      info = {.error = errorOf(one.errorCode, one.errorMessage, partition)};
-      if (info.error || one.startOffset < 0) continue;
-      info.startOffset = one.startOffset;
-      if (one.leaderEpoch >= 0) info.leaderEpoch = one.leaderEpoch;
-      if (one.lag >= 0) info.lag = one.lag;
+      info = {.error = errorOf(result.errorCode, result.errorMessage, partition)};
+      if (info.error || result.startOffset < 0) continue;
+      info.startOffset = result.startOffset;
+      if (result.leaderEpoch >= 0) info.leaderEpoch = result.leaderEpoch;
+      if (result.lag >= 0) info.lag = result.lag;
     }
   }
   return offsets;
@@ -93,9 +93,9 @@ void alterShareGroupOffsets(Router& router, std::string group, std::map<TopicPar
     collector->expect(partition);
     auto& topic =
         entryFor(request.topics, &AlterShareRequest::AlterShareGroupOffsetsRequestTopic::topicName, partition.topic);
-    auto& one = topic.partitions.emplace_back();
-    one.partitionIndex = partition.partition;
-    one.startOffset = offset;
+    auto& entry = topic.partitions.emplace_back();
+    entry.partitionIndex = partition.partition;
+    entry.startOffset = offset;
   }
   auto spec = specOf<AlterShareRequest>(router, "altering share group offsets", Route::coordinatorOf(std::move(group)),
                                         options);
@@ -111,9 +111,9 @@ void alterShareGroupOffsets(Router& router, std::string group, std::map<TopicPar
       return;
     }
     for (const auto& topic : response->responses) {
-      for (const auto& one : topic.partitions) {
-        const TopicPartition partition{topic.topicName, one.partitionIndex};
-        collector->fail(partition, errorOf(one.errorCode, one.errorMessage, partition));
+      for (const auto& result : topic.partitions) {
+        const TopicPartition partition{topic.topicName, result.partitionIndex};
+        collector->complete(partition, errorOf(result.errorCode, result.errorMessage, partition));
       }
     }
   };
@@ -142,7 +142,7 @@ void deleteShareGroupOffsets(Router& router, std::string group, std::vector<std:
       return;
     }
     for (const auto& topic : response->responses)
-      collector->fail(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
+      collector->complete(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
   };
   RoutedCall<DeleteShareRequest>::start(router, std::move(spec));
 }

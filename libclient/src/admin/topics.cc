@@ -69,10 +69,12 @@ Error applyResults(Entries& requested, const Results& results, std::int32_t thro
     Error error = errorOf(result.errorCode, result.errorMessage);
     const bool isThrottled = error.code() == ErrorCode::ThrottlingQuotaExceeded;
     if (isThrottled) error = error.withDetails({.throttleTimeMs = throttleTimeMs});
-    if (isThrottled ? retriesThrottled : client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code()))
+    const bool isRetried =
+        isThrottled ? retriesThrottled : client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code());
+    if (isRetried)
       retriable = error;
     else
-      std::erase_if(requested, [&](const auto& one) { return isSame(one, result); });
+      std::erase_if(requested, [&](const auto& entry) { return isSame(entry, result); });
     complete(result, std::move(error));
   }
   return retriable;
@@ -140,7 +142,7 @@ void deleteTopics(Router& router, std::vector<std::string> names, const DeleteTo
     return applyResults(
         *left, response.responses, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) {
-          if (topic.name) collector->fail(*topic.name, std::move(error));
+          if (topic.name) collector->complete(*topic.name, std::move(error));
         },
         [](const auto& requested, const auto& topic) { return topic.name == requested; });
   };
@@ -164,7 +166,7 @@ void deleteTopicsById(Router& router, std::vector<std::string> ids, const Delete
                          retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
     return applyResults(
         request->topics, response.responses, response.throttleTimeMs, retries,
-        [&](const auto& topic, Error error) { collector->fail(topic.topicId.toString(), std::move(error)); },
+        [&](const auto& topic, Error error) { collector->complete(topic.topicId.toString(), std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.topicId == topic.topicId; });
   };
   spec.done = [request, collector](Result<protocol::DeleteTopicsResponse> response) {
@@ -224,7 +226,7 @@ void createPartitions(Router& router, std::map<std::string, NewPartitions> topic
                          retries = options.retryOnQuotaViolation](const protocol::CreatePartitionsResponse& response) {
     return applyResults(
         request->topics, response.results, response.throttleTimeMs, retries,
-        [&](const auto& topic, Error error) { collector->fail(topic.name, std::move(error)); },
+        [&](const auto& topic, Error error) { collector->complete(topic.name, std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };
   spec.done = [request, collector](Result<protocol::CreatePartitionsResponse> response) {

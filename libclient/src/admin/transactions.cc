@@ -69,10 +69,10 @@ void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint d
       return;
     }
     Listings listings;
-    for (const auto& one : response->transactionStates)
-      listings.push_back({.transactionalId = one.transactionalId,
-                          .producerId = one.producerId,
-                          .state = one.transactionState,
+    for (const auto& transaction : response->transactionStates)
+      listings.push_back({.transactionalId = transaction.transactionalId,
+                          .producerId = transaction.producerId,
+                          .state = transaction.transactionState,
                           .coordinatorId = broker});
     collector->set(broker, std::move(listings));
   };
@@ -97,11 +97,11 @@ TransactionDescription transactionOf(const protocol::DescribeTransactionsRespons
 Outcomes<TopicPartition, std::vector<ProducerState>> producersOf(const protocol::DescribeProducersResponse& response) {
   Outcomes<TopicPartition, std::vector<ProducerState>> outcomes;
   for (const auto& topic : response.topics) {
-    for (const auto& one : topic.partitions) {
-      const TopicPartition partition{topic.name, one.partitionIndex};
+    for (const auto& result : topic.partitions) {
+      const TopicPartition partition{topic.name, result.partitionIndex};
       auto& [error, producers] = outcomes[partition];
-      error = errorOf(one.errorCode, one.errorMessage, partition);
-      for (const auto& from : one.activeProducers) {
+      error = errorOf(result.errorCode, result.errorMessage, partition);
+      for (const auto& from : result.activeProducers) {
         producers.push_back({.producerId = from.producerId,
                              .producerEpoch = static_cast<std::int16_t>(from.producerEpoch),
                              .lastSequence = from.lastSequence,
@@ -215,7 +215,8 @@ void abortTransaction(Router& router, AbortTransactionSpec transaction, const Ad
     Outcomes<TopicPartition, Nothing> outcomes;
     for (const auto& marker : response.markers) {
       for (const auto& topic : marker.topics) {
-        for (const auto& one : topic.partitions) outcomes[{topic.name, one.partitionIndex}].error = one.errorCode;
+        for (const auto& result : topic.partitions)
+          outcomes[{topic.name, result.partitionIndex}].error = result.errorCode;
       }
     }
     return outcomes;

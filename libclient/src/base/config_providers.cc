@@ -28,7 +28,7 @@ struct ConfigVariable {
 };
 
 std::optional<ConfigVariable> nextVariable(std::string_view text, std::size_t from) noexcept {
-  for (std::size_t begin = 0; (begin = text.find("${", from)) != std::string_view::npos;) {
+  for (std::size_t begin = text.find("${", from); begin != std::string_view::npos; begin = text.find("${", from)) {
     const std::size_t close = text.find('}', begin);
     if (close == std::string_view::npos) break;
     from = close + 1;
@@ -198,7 +198,8 @@ Status expandVariables(ConfigEntries& entries, std::vector<std::string>& warning
   });
   std::string keys;
   for (auto& [key, value] : entries) {
-    if (expandValue(providers, key, value, problems, warnings)) keys += key + ',';
+    const bool hasChanged = expandValue(providers, key, value, problems, warnings);
+    if (hasChanged) keys += key + ',';
   }
   if (!keys.empty()) entries[std::string(kExpandedKeys)].insert(0, keys);
   const Status status = problems.status();

@@ -86,7 +86,16 @@ std::string allowedLists(const ConfigRange& range) {
 
 /// Returns 0 for types other than integers.
 int integerBits(ConfigType type) {
-  return type == ConfigType::Short ? 16 : type == ConfigType::Int ? 32 : type == ConfigType::Long ? 64 : 0;
+  switch (type) {
+    case ConfigType::Short:
+      return 16;
+    case ConfigType::Int:
+      return 32;
+    case ConfigType::Long:
+      return 64;
+    default:
+      return 0;
+  }
 }
 
 bool isIntegerOfAnySize(std::string_view text) {
@@ -95,8 +104,10 @@ bool isIntegerOfAnySize(std::string_view text) {
 
 std::string withTrimmedEntries(std::string_view list) {
   std::string plain;
-  for (std::size_t comma = 0; (comma = list.find(',')) != std::string_view::npos; list.remove_prefix(comma + 1))
+  for (std::size_t comma = list.find(','); comma != std::string_view::npos; comma = list.find(',')) {
     plain.append(trimmed(list.substr(0, comma))).append(",");
+    list.remove_prefix(comma + 1);
+  }
   return plain.append(trimmed(list));
 }
 
@@ -143,7 +154,8 @@ std::string plainValue(const ConfigSpec& spec, std::string_view value) {
   if (spec.type == ConfigType::List) return withTrimmedEntries(value);
   const auto integer = integerBits(spec.type) > 0 ? parseDecimal<std::int64_t>(value) : std::nullopt;
   const auto real = spec.type == ConfigType::Double ? parseDecimal<double>(value) : std::nullopt;
-  return integer ? std::to_string(*integer) : real ? floatText(*real) : std::string(value);
+  if (integer) return std::to_string(*integer);
+  return real ? floatText(*real) : std::string(value);
 }
 
 std::string allowedText(const ConfigSpec& spec) {
@@ -173,7 +185,10 @@ std::string_view nearestKey(std::string_view key, std::span<const std::string_vi
   for (const std::string_view name : known)
     if (plainOf(name) == word) return name;
   // More edits reach other words: "offers" is 2 from "orders", and "orders.created" is 3 from "orders.updated".
-  return nearestWord(key, known, key.size() < 3 ? 0 : key.size() < 8 ? 1 : 2);
+  std::size_t maxEdits = 2;
+  if (key.size() < 8) maxEdits = 1;
+  if (key.size() < 3) maxEdits = 0;
+  return nearestWord(key, known, maxEdits);
 }
 
 }  // namespace klamm

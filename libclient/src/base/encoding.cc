@@ -43,7 +43,7 @@ char* writeBase64(std::string_view bytes, char* to) noexcept {
 }
 
 std::optional<std::string> fromBase64(std::string_view text) {
-  if (text.size() % 4 == 0) text.remove_suffix(text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0);
+  if (text.size() % 4 == 0 && text.ends_with('=')) text.remove_suffix(text.ends_with("==") ? 2 : 1);
   if (text.size() % 4 == 1) return std::nullopt;
   std::string bytes;
   bytes.reserve(text.size() * 3 / 4);
@@ -123,7 +123,10 @@ std::optional<std::array<std::byte, 16>> uuidBytes(std::string_view text) {
   if (text.size() != 36) return std::nullopt;
   std::array<std::byte, 16> bytes{};
   for (std::size_t i = 0, at = 0; i < bytes.size(); ++i, at += 2) {
-    if (std::ranges::count(kUuidDashes, at) != 0 && text[at++] != '-') return std::nullopt;
+    if (std::ranges::count(kUuidDashes, at) != 0) {
+      if (text[at] != '-') return std::nullopt;
+      ++at;
+    }
     const auto byte = parseHex(text.substr(at), 2);
     if (!byte) return std::nullopt;
     bytes[i] = static_cast<std::byte>(*byte);

@@ -43,12 +43,14 @@ std::string withControlsEscaped(std::string_view text) {
   escaped.reserve(text.size());
   for (std::size_t at = 0; at < text.size(); ++at) {
     const auto byte = static_cast<unsigned char>(text[at]);
-    if (byte == 0xC2 && at + 1 < text.size() && (static_cast<unsigned char>(text[at + 1]) & 0xE0) == 0x80)
-      escaped += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[++at]));
-    else if ((byte < 0x20 && byte != '\n' && byte != '\t') || byte == 0x7F)
+    if (byte == 0xC2 && at + 1 < text.size() && (static_cast<unsigned char>(text[at + 1]) & 0xE0) == 0x80) {
+      ++at;
+      escaped += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[at]));
+    } else if ((byte < 0x20 && byte != '\n' && byte != '\t') || byte == 0x7F) {
       escaped += fmt::format("\\x{:02x}", byte);
-    else
+    } else {
       escaped += text[at];
+    }
   }
   return escaped;
 }

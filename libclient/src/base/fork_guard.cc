@@ -53,11 +53,15 @@ bool tryGuardThread() noexcept {
 }  // namespace
 
 ForkGuard::ForkGuard() noexcept {
-  if (forkGuardDepth++ == 0 && !waitAroundFork(tryGuardThread)) ++guardedThreads;
+  ++forkGuardDepth;
+  if (forkGuardDepth > 1) return;
+  const bool isCounted = waitAroundFork(tryGuardThread);
+  if (!isCounted) ++guardedThreads;
 }
 
 ForkGuard::~ForkGuard() {
-  if (--forkGuardDepth == 0) --guardedThreads;
+  --forkGuardDepth;
+  if (forkGuardDepth == 0) --guardedThreads;
 }
 
 }  // namespace klamm

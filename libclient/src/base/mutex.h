@@ -66,7 +66,7 @@ class CondVar {
   }
   void wait(Mutex& mutex) KLAMM_REQUIRES(mutex) {
     if (Simulation* simulation = Simulation::current()) [[unlikely]] {
-      static_cast<void>(waitIn(*simulation, mutex, TimePoint::max()));
+      waitIn(*simulation, mutex, TimePoint::max());
       return;
     }
     const detail::CancellationGuard noCancel;
@@ -83,7 +83,8 @@ class CondVar {
       KLAMM_REQUIRES(mutex) KLAMM_NO_THREAD_SAFETY_ANALYSIS {
     Simulation* simulation = Simulation::current();
     while (!done()) {
-      if (!(simulation != nullptr ? waitIn(*simulation, mutex, deadline) : waitOnce(mutex, deadline))) return done();
+      const bool wasWoken = simulation != nullptr ? waitIn(*simulation, mutex, deadline) : waitOnce(mutex, deadline);
+      if (!wasWoken) return done();
     }
     return true;
   }

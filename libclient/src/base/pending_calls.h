@@ -6,6 +6,7 @@
 #include <memory>
 #include <new>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/process.h"
@@ -52,7 +53,9 @@ class PendingCalls {
  private:
   void end() {
     const MutexLock lock(mutex_);
-    if (--count_ == 0) idle_.notifyAll();
+    KLAMM_CHECK(count_ > 0);
+    --count_;
+    if (count_ == 0) idle_.notifyAll();
   }
 
   const OwningProcess owningProcess_;

@@ -3,6 +3,7 @@
 
 #include <klamm/error.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "base/clock.h"
@@ -16,7 +17,7 @@ inline constexpr Duration kNoLimit = std::chrono::hours(24 * 365 * 50);
 /// Clamps a duration to plus or minus kNoLimit. All external durations pass through here.
 [[nodiscard]] constexpr Millis withinLimit(Millis time) noexcept {
   constexpr Millis maximum = std::chrono::duration_cast<Millis>(kNoLimit);
-  return time > maximum ? maximum : time < -maximum ? -maximum : time;
+  return std::clamp(time, -maximum, maximum);
 }
 [[nodiscard]] constexpr TimePoint after(TimePoint now, Millis wait) noexcept { return now + withinLimit(wait); }
 

@@ -16,7 +16,8 @@ std::optional<std::int64_t> takeDurationPart(TimeParser& parser, std::string_vie
   TimeParser ahead = parser;
   const int sign = ahead.sign();
   const auto whole = parseDecimal<std::int64_t>(ahead.digits());
-  const std::string_view fraction = unit == "Ss" && ahead.take(".,") ? ahead.digits() : std::string_view();
+  std::string_view fraction;
+  if (unit == "Ss" && ahead.take(".,")) fraction = ahead.digits();
   if (!whole || fraction.size() > 9 || !ahead.take(unit)) return 0;
   parser = ahead;
   std::int64_t millis = 0;
@@ -115,7 +116,10 @@ bool TimeParser::take(std::string_view choices) {
   return true;
 }
 
-int TimeParser::sign() { return !take("+") && take("-") ? -1 : 1; }
+int TimeParser::sign() {
+  if (take("+")) return 1;
+  return take("-") ? -1 : 1;
+}
 
 std::string_view TimeParser::digits() {
   const std::string_view found = rest_.substr(0, rest_.find_first_not_of("0123456789"));
@@ -154,14 +158,17 @@ std::int64_t TimeParser::offsetSeconds(bool mayBeShort) {
   expect("+-");
   const int hours = number(2, 23);
   if (mayBeShort && rest_.empty()) return direction * hours * 3600;
-  isValid_ &= take(":") || mayBeShort;
+  const bool hasColon = take(":");
+  isValid_ &= hasColon || mayBeShort;
   return direction * (hours * 60 + number(2, 59)) * 60;
 }
 
 int TimeParser::number(int width, int max) {
   int value = 0;
-  for (; width > 0 && !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; --width, rest_.remove_prefix(1))
+  for (; width > 0 && !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; --width) {
     value = value * 10 + (rest_[0] - '0');
+    rest_.remove_prefix(1);
+  }
   isValid_ &= width == 0 && value <= max;
   return value;
 }

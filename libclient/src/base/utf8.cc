@@ -13,14 +13,19 @@ struct Character {
   bool valid;
 };
 
+/// Returns the length of the multi-byte sequence that starts with `first`, or 0 if none does.
+std::size_t sequenceLength(unsigned char first) noexcept {
+  if (first < 0xC2) return 0;
+  if (first < 0xE0) return 2;
+  if (first < 0xF0) return 3;
+  return first < 0xF5 ? 4 : 0;
+}
+
 Character characterAt(std::string_view text) noexcept {
   const auto at = [&text](std::size_t i) { return static_cast<unsigned char>(text[i]); };
   const unsigned char first = at(0);
   if (first < 0x80) return {1, true};
-  const std::size_t length = first >= 0xC2 && first < 0xE0   ? 2
-                             : first >= 0xE0 && first < 0xF0 ? 3
-                             : first >= 0xF0 && first < 0xF5 ? 4
-                                                             : 0;
+  const std::size_t length = sequenceLength(first);
   if (length == 0) return {1, false};
   for (std::size_t i = 1; i < length; ++i) {
     if (i == text.size()) return {i, false};

@@ -13,7 +13,8 @@ Error PendingCallbacks::track(DoneCallback callback, const Log& log, const std::
   {
     const MutexLock lock(mutex_);
     if (ended_) return ended_;
-    entries_.emplace(id = ++lastId_, std::move(entry));
+    id = ++lastId_;
+    entries_.emplace(id, std::move(entry));
   }
   try {
     start([this, id](const Error& result) {

@@ -1,6 +1,7 @@
 #pragma once
 // The interface between codec.cc and the individual codecs. Private to this directory.
 
+#include "base/check.h"
 #include "compress/codec.h"
 
 namespace klamm::compress::detail {
@@ -26,7 +27,10 @@ class OutputBuffer {
 
   [[nodiscard]] std::byte* end() noexcept { return memory_.get() + size_; }
   [[nodiscard]] std::size_t room() const noexcept { return capacity_ - size_; }
-  void added(std::size_t bytes) noexcept { size_ += bytes; }
+  void added(std::size_t bytes) noexcept {
+    KLAMM_CHECK(bytes <= room());
+    size_ += bytes;
+  }
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   /// Makes room for at least one byte. Returns false if the limit is reached.
   [[nodiscard]] bool grow();

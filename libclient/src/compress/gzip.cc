@@ -124,8 +124,11 @@ bool isHeaderIntact(BytesView member) noexcept {
   if ((flags & kHasChecksum) == 0) return true;
   std::size_t end = 10;
   if ((flags & kHasExtra) != 0) end += 2 + shortAt(end);
-  for (const unsigned text : {kHasName, kHasComment})
-    while ((flags & text) != 0 && byteAt(end++) != 0) continue;
+  for (const unsigned text : {kHasName, kHasComment}) {
+    if ((flags & text) == 0) continue;
+    while (byteAt(end) != 0) ++end;
+    ++end;  // the zero that ends the text
+  }
   return end + 2 <= member.size() && (libdeflate_crc32(0, member.data(), end) & 0xFFFF) == shortAt(end);
 }
 

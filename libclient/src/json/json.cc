@@ -68,7 +68,8 @@ class TreeBuilder {
 
  private:
   bool add(Type type, std::string text = {}, double number = 0) {
-    JsonTree* value = root_ == nullptr || open_.empty() ? root_ : &open_.back()->items.emplace_back();
+    JsonTree* value = root_;
+    if (root_ != nullptr && !open_.empty()) value = &open_.back()->items.emplace_back();
     if (value != nullptr)
       *value = {.type = type, .number = number, .key = std::exchange(key_, {}), .text = std::move(text)};
     if (type == Type::Array || type == Type::Object) open_.push_back(value);
@@ -111,8 +112,10 @@ Result<JsonTree> JsonTree::parse(std::string_view text, std::size_t maxDepth, bo
 }
 
 const JsonTree* JsonTree::find(std::string_view name) const noexcept {
-  for (std::size_t i = items.size(); type == Type::Object && i-- > 0;)
-    if (items[i].key == name) return &items[i];
+  if (type != Type::Object) return nullptr;
+  for (auto item = items.rbegin(); item != items.rend(); ++item) {
+    if (item->key == name) return &*item;
+  }
   return nullptr;
 }
 
@@ -155,10 +158,10 @@ void JsonTree::print(std::string& out, bool sortKeys) const {
 
 void appendJsonText(std::string& out, std::string_view text) {
   if (isUtf8(text)) {
-    appendQuoted(out, text, false);
+    appendQuoted(out, text, /*isBytes=*/false);
     return;
   }
-  appendQuoted(out, readUtf8(text), false);
+  appendQuoted(out, readUtf8(text), /*isBytes=*/false);
 }
 
 std::string jsonString(std::string_view text) {
@@ -167,14 +170,19 @@ std::string jsonString(std::string_view text) {
   return json;
 }
 
-void appendJsonBytes(std::string& out, std::string_view bytes) { appendQuoted(out, bytes, true); }
+void appendJsonBytes(std::string& out, std::string_view bytes) { appendQuoted(out, bytes, /*isBytes=*/true); }
 
 std::optional<std::string> bytesOfJson(std::string_view utf8) {
   std::string bytes;
   for (std::size_t i = 0; i < utf8.size(); ++i) {
     const auto first = static_cast<unsigned char>(utf8[i]);
     if (first > 0xC3) return std::nullopt;
-    bytes += static_cast<char>(first < 0x80 ? first : first << 6 | (utf8[++i] & 0x3F));
+    if (first < 0x80) {
+      bytes += static_cast<char>(first);
+    } else {
+      ++i;
+      bytes += static_cast<char>(first << 6 | (utf8[i] & 0x3F));
+    }
   }
   return bytes;
 }

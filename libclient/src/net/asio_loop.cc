@@ -145,7 +145,11 @@ void AsioLoop::runPosted() {
 
 /// Runs all tasks by index and destroys them only afterwards. Tasks that they post go to posted_.
 void AsioLoop::runTaken() {
-  while (next_ < running_.size()) running_[next_++]();
+  while (next_ < running_.size()) {
+    Task& task = running_[next_];
+    ++next_;  // first, because the task may throw
+    task();
+  }
   running_.clear();
   next_ = 0;
 }

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/check.h"
 #include "base/platform/pages.h"
 
 // Poison cached blocks, so that ASan detects use of a record after its ConsumerRecords is destroyed.
@@ -47,11 +48,15 @@ FramePool::Block FramePool::take(std::size_t bytes) {
   const MutexLock lock(mutex_);
   limit_ = kMaxBytes;
   std::size_t best = blocks_.size();
-  for (std::size_t i = blocks_.size(); i-- > 0;) {  // newest first, since it is most likely to be in the CPU cache
+  // The newest block comes first, since it is most likely to be in the CPU cache.
+  for (std::size_t age = 0; age < blocks_.size(); ++age) {
+    const std::size_t i = blocks_.size() - 1 - age;
     const std::size_t capacity = blocks_[i].capacity;
     if (capacity / kMaxWaste > bytes || lent_ + capacity > kMaxBytes) continue;
     const std::size_t known = best == blocks_.size() ? 0 : blocks_[best].capacity;
-    if (known >= bytes ? capacity >= bytes && capacity < known : capacity > known) best = i;
+    const bool isTighterFit = capacity >= bytes && capacity < known;
+    const bool isCloserToFitting = known < bytes && capacity > known;
+    if (isTighterFit || isCloserToFitting) best = i;
   }
   if (best == blocks_.size()) return {};
   Block block = remove(best);
@@ -63,6 +68,7 @@ FramePool::Block FramePool::take(std::size_t bytes) {
 FramePool::Block FramePool::remove(std::size_t index) noexcept {
   Block block = std::move(blocks_[index]);
   blocks_.erase(blocks_.begin() + static_cast<std::ptrdiff_t>(index));
+  KLAMM_CHECK(block.capacity <= bytes_);
   bytes_ -= block.capacity;
   ASAN_UNPOISON_MEMORY_REGION(block.bytes.get(), block.capacity);
   return block;
@@ -72,6 +78,7 @@ void FramePool::giveBack(Block block) noexcept {
   if (block.capacity == 0) return;
   {
     const MutexLock lock(mutex_);
+    KLAMM_CHECK(block.lent <= lent_);
     lent_ -= std::exchange(block.lent, 0);
     if (blocks_.size() < kMaxBlocks && bytes_ + block.capacity <= limit_) {
       ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);

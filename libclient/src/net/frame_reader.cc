@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/check.h"
 
 namespace klamm::net {
 namespace {
@@ -30,7 +31,10 @@ std::span<std::byte> FrameReader::room() {
     if (largeFilled_ == large_.capacity && wanted != 0) growLargeFrame();
     return {large_.bytes.get() + largeFilled_, std::min(large_.capacity - largeFilled_, wanted)};
   }
-  if (begin_ == end_ && isFree(chunk_)) begin_ = end_ = 0;  // reuse the chunk
+  if (begin_ == end_ && isFree(chunk_)) {  // reuse the chunk
+    begin_ = 0;
+    end_ = 0;
+  }
   const std::size_t wanted = filled_ && capacity_ < kMaxChunkSize ? capacity_ * 2 : std::max(capacity_, kFirstChunk);
   const bool smallTail = capacity_ - end_ < capacity_ / 4;
   if (!chunk_ || smallTail || (wanted > capacity_ && begin_ == end_)) startChunk(wanted);
@@ -40,9 +44,11 @@ std::span<std::byte> FrameReader::room() {
 void FrameReader::received(std::size_t count) {
   if (largeLength_ != 0) {
     largeFilled_ += count;
+    KLAMM_CHECK(largeFilled_ <= large_.capacity);
     return;
   }
   end_ += count;
+  KLAMM_CHECK(begin_ <= end_ && end_ <= capacity_);
   filled_ = end_ == capacity_;
 }
 

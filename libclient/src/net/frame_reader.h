@@ -21,7 +21,7 @@ struct NoMemoryForFrame : std::bad_alloc {};
 /// read buffer:
 ///
 ///     chunk:   [ frame 1 | frame 2 | first bytes of frame 3 ....room.... ]     small frames share a chunk
-///     own:     [ frame 4, first bytes ........... room ................. ]     a large frame has memory of its own
+///     large:   [ frame 4, first bytes ........... room ................. ]     a large frame has memory of its own
 ///
 /// Memory grows with the bytes received, not with the declared length. A chunk grows from 4 KiB to 64 KiB. A large
 /// frame's buffer starts at 256 KiB and doubles, or comes from the bounded FramePool. A slice keeps its whole chunk

@@ -50,7 +50,8 @@ Result<int> openSocket(const SocketAddress& address, std::optional<int> backlog)
   if (socket < 0) return why("create a socket for");
   const int on = 1;
   if (address.family() == AF_INET6) (void)::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
-  if (!(backlog ? bindAndListen(socket, address, *backlog) : bindExclusively(socket, address))) {
+  const bool isBound = backlog ? bindAndListen(socket, address, *backlog) : bindExclusively(socket, address);
+  if (!isBound) {
     const auto error = why("listen on");
     ::close(socket);
     return error;

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "base/check.h"
 #include "base/platform/sockets.h"
 
 namespace klamm::net {
@@ -86,7 +87,8 @@ std::int64_t OutputQueue::writeSlices(int socket) const {
     more = buffer == nullptr;
     if (buffer == nullptr || count == slices.size()) break;
     const std::uint64_t skip = count == 0 ? frontBytesSent_ : 0;
-    slices[count++] = {const_cast<std::byte*>(buffer->data()) + skip, buffer->size() - skip};
+    slices[count] = {const_cast<std::byte*>(buffer->data()) + skip, buffer->size() - skip};
+    ++count;
   }
   msghdr message = {};
   message.msg_iov = slices.data();
@@ -119,6 +121,7 @@ Result<std::size_t> OutputQueue::copyTo(std::span<std::byte> room, bool files) {
 }
 
 void OutputQueue::drop(std::uint64_t written) {
+  KLAMM_CHECK(written <= bytes_);
   bytes_ -= written;
   written += frontBytesSent_;
   while (!parts_.empty() && written >= sizeOf(parts_.front())) {

@@ -77,7 +77,8 @@ void ProxyHandshake::send(std::string_view request, Awaited response) {
 }
 
 Status ProxyHandshake::received(char byte) {
-  if (++receivedBytes_ > kMaxResponse)
+  ++receivedBytes_;
+  if (receivedBytes_ > kMaxResponse)
     return proxyFailure(fmt::format("its response is longer than {} bytes", kMaxResponse));
   input_ += byte;
   if (awaited_ == Awaited::HttpResponse) return onHttpResponse();
@@ -116,7 +117,9 @@ Status ProxyHandshake::onSocksReply() {
   if (input_.size() <= kHeader) return {};
   const char type = input_[3];
   if (type != kSocksIpv4 && type != kSocksIpv6 && type != kSocksName) return wrongProtocol();
-  const std::size_t address = type == kSocksIpv4 ? 4 : type == kSocksIpv6 ? 16 : 1 + byteAt(kHeader);
+  std::size_t address = 1 + byteAt(kHeader);  // a name follows its length
+  if (type == kSocksIpv4) address = 4;
+  if (type == kSocksIpv6) address = 16;
   if (input_.size() == kHeader + address + sizeof(std::uint16_t)) awaited_ = Awaited::Nothing;
   return {};
 }

@@ -13,6 +13,7 @@
 #include <new>
 #include <utility>
 
+#include "base/check.h"
 #include "base/platform/sockets.h"
 #include "net/route.h"
 #include "net/tls/failure.h"
@@ -101,7 +102,8 @@ void SocketConnection::startConnecting(std::vector<SocketAddress> addresses, Tim
 void SocketConnection::tryNextAddress() {
   while (nextAddress_ < addresses_.size()) {
     const std::size_t left = addresses_.size() - nextAddress_;
-    const SocketAddress& address = addresses_[nextAddress_++];
+    const SocketAddress& address = addresses_[nextAddress_];
+    ++nextAddress_;
     const int socket = platform::openSocket(address.family());
     if (socket < 0) {
       attemptFailed(systemMessage(errno));
@@ -223,7 +225,8 @@ void SocketConnection::startHandshake() {
       closeLocked(written.error());
       return;
     }
-    waits = waitingToWrite_ = unsentLocked();
+    waitingToWrite_ = unsentLocked();
+    waits = waitingToWrite_;
   }
   if (waits) startWriting();
   watcher_->wantRead();
@@ -297,7 +300,10 @@ void SocketConnection::continueTunnel() {
       return;
     }
     if (!*progressed) {
-      tunnel_->toSend().empty() ? watcher_->wantRead() : watcher_->wantWrite();
+      if (tunnel_->toSend().empty())
+        watcher_->wantRead();
+      else
+        watcher_->wantWrite();
       return;
     }
   }
@@ -401,7 +407,8 @@ SocketConnection::ReadStatus SocketConnection::readTls() {
         return ReadStatus::Ended;
       }
       // The read may have released a backlog, whose end only writeSome() reports.
-      handOver = waitingToWrite_ = before || unsentLocked();
+      waitingToWrite_ = before || unsentLocked();
+      handOver = waitingToWrite_;
     }
   }
   if (handOver) startWriting();
@@ -474,7 +481,8 @@ Status SocketConnection::send(BufferChain frame) {
       closeLocked(written.error());
       return fail(written.error());
     }
-    handOver = waitingToWrite_ = unsentLocked();
+    waitingToWrite_ = unsentLocked();
+    handOver = waitingToWrite_;
   }
   if (!handOver) return {};
   try {
@@ -526,7 +534,10 @@ void SocketConnection::writeSome() {
     }
   }
   if (!connected_) {
-    tunnel_ ? continueTunnel() : finishConnect();
+    if (tunnel_)
+      continueTunnel();
+    else
+      finishConnect();
     return;
   }
   if (handshaking_ && drained) return;
@@ -574,6 +585,7 @@ void SocketConnection::finish() {
   loop_.cancel(handshakeTimer_);
   {
     MutexLock lock(mutex_);
+    KLAMM_CHECK(phase_ == Phase::Closed);  // so no other thread writes to the descriptor
     if (tls_ && socket_ >= 0) tls_->shutDown(socket_);
   }
   releaseSocket();

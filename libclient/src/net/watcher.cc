@@ -67,7 +67,8 @@ void Watcher::wantRead() {
 
 void Watcher::wantWrite() {
   if (waits_->writing) return;
-  waits_->writing = state_->watchesWriting = true;
+  waits_->writing = true;
+  state_->watchesWriting = true;
   state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_write, [waits = waits_](const asio::error_code&) {
     waits->writing = false;
     if (waits->target != nullptr) waits->target->onWritable();

@@ -205,7 +205,8 @@ class Decoder final : public Visitor {
     const std::byte* const start = at_;
     const bool compact = flexible_ && f.flexible.contains(version_);
     const std::int64_t length = compact ? static_cast<std::int64_t>(varint(f)) - 1 : fixed<Classic>(f);
-    if (failed_ || length >= 0) return failed_ ? 0 : length;
+    if (failed_) return 0;
+    if (length >= 0) return length;
     if (length == kNull && f.nullable.contains(version_)) return kNull;
     at_ = start;
     setError(f,

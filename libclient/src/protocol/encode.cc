@@ -2,6 +2,7 @@
 #include <limits>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "protocol/codec.h"
 #include "protocol/field_path.h"
 
@@ -90,6 +91,7 @@ class WriteSink {
   [[nodiscard]] std::uint32_t nextSize() noexcept { return sizes_[nextSize_++]; }
   [[nodiscard]] BufferChain take() && {
     cut();
+    KLAMM_CHECK(done_ == memory_.size() && nextSize_ == sizes_.size());  // the two passes agree
     return std::move(chain_);
   }
 
@@ -115,7 +117,7 @@ class WriteSink {
   return chain.size() < kSpliceFrom;
 }
 
-/// Walks a message in wire order and gives the pieces to a SizeSink or a Writing. Threading: one thread.
+/// Walks a message in wire order and gives the pieces to a SizeSink or a WriteSink. Threading: one thread.
 template <class Sink>
 class WireVisitor final : public ConstVisitor {
  public:
@@ -134,19 +136,21 @@ class WireVisitor final : public ConstVisitor {
 
  protected:
   void number(const Field& f, NumberKind kind, std::int64_t value) override {
-    field(f, value == f.defaultNumber, false, [&] { sink_.number(kind, value); });
+    field(f, value == f.defaultNumber, /*isNull=*/false, [&] { sink_.number(kind, value); });
   }
   void float64(const Field& f, double value) override {
-    field(f, value == 0, false, [&] { sink_.number(NumberKind::Int64, std::bit_cast<std::int64_t>(value)); });
+    field(f, value == 0, /*isNull=*/false,
+          [&] { sink_.number(NumberKind::Int64, std::bit_cast<std::int64_t>(value)); });
   }
   void uuid(const Field& f, const Uuid& value) override {
-    field(f, value.isZero(), false, [&] {
+    field(f, value.isZero(), /*isNull=*/false, [&] {
       sink_.number(NumberKind::Int64, static_cast<std::int64_t>(value.high));
       sink_.number(NumberKind::Int64, static_cast<std::int64_t>(value.low));
     });
   }
   void text(const Field& f, const std::string* value) override {
-    field(f, value == nullptr ? f.defaultNull : value->empty() && !f.defaultNull, value == nullptr, [&] {
+    const bool isDefault = value == nullptr ? f.defaultNull : value->empty() && !f.defaultNull;
+    field(f, isDefault, /*isNull=*/value == nullptr, [&] {
       if constexpr (Sink::kMeasures) {
         if (value != nullptr && value->size() > kMaxText)
           return refuse(f, "a string longer than 32767 bytes", ErrorCode::IllegalArgument);
@@ -156,7 +160,8 @@ class WireVisitor final : public ConstVisitor {
     });
   }
   void bytes(const Field& f, const Buffer* value) override {
-    field(f, value == nullptr ? f.defaultNull : value->empty() && !f.defaultNull, value == nullptr, [&] {
+    const bool isDefault = value == nullptr ? f.defaultNull : value->empty() && !f.defaultNull;
+    field(f, isDefault, /*isNull=*/value == nullptr, [&] {
       length<NumberKind::Int32>(f, value == nullptr ? -1 : static_cast<std::int64_t>(value->size()));
       if (value == nullptr) return;
       if (contiguous_ || value->size() < kSpliceFrom)
@@ -166,13 +171,14 @@ class WireVisitor final : public ConstVisitor {
     });
   }
   void records(const Field& f, const BufferChain* value) override {
-    field(f, value == nullptr, value == nullptr, [&] {
+    field(f, /*isDefault=*/value == nullptr, /*isNull=*/value == nullptr, [&] {
       length<NumberKind::Int32>(f, value == nullptr ? -1 : static_cast<std::int64_t>(value->size()));
       if (value != nullptr) payload(f, *value);
     });
   }
   void array(const Field& f, const ConstArray* value) override {
-    field(f, value == nullptr ? f.defaultNull : value->size == 0 && !f.defaultNull, value == nullptr, [&] {
+    const bool isDefault = value == nullptr ? f.defaultNull : value->size == 0 && !f.defaultNull;
+    field(f, isDefault, /*isNull=*/value == nullptr, [&] {
       length<NumberKind::Int32>(f, value == nullptr ? -1 : static_cast<std::int64_t>(value->size));
       if (value == nullptr) return;
       path_.push(f);
@@ -188,7 +194,7 @@ class WireVisitor final : public ConstVisitor {
     const bool isDefault =
         value == nullptr ? f.defaultNull : needsDefault(f) && !f.defaultNull && value->ops->isDefault(value->object);
     const bool inTag = tagPass_;
-    field(f, isDefault, value == nullptr, [&] {
+    field(f, isDefault, /*isNull=*/value == nullptr, [&] {
       if (f.nullable.contains(version_)) presence(inTag, value != nullptr);
       if (value == nullptr) return;
       path_.push(f);
@@ -265,12 +271,15 @@ class WireVisitor final : public ConstVisitor {
     const std::uint32_t outerTags = std::exchange(tags_, 0);
     tagPass_ = true;
     if constexpr (Sink::kMeasures) {
-      const std::size_t place = value.ops->readTagged != nullptr ? sink_.open() : 0;
-      if (value.ops->readTagged != nullptr) value.ops->readTagged(value.object, *this);
-      if (value.ops->readTagged != nullptr) sink_.close(place, tags_);
+      if (value.ops->readTagged != nullptr) {
+        const std::size_t place = sink_.open();
+        value.ops->readTagged(value.object, *this);
+        sink_.close(place, tags_);
+      }
       sink_.varint(tags_ + unknown.size());
     } else {
-      sink_.varint((value.ops->readTagged != nullptr ? sink_.nextSize() : 0) + unknown.size());
+      const std::uint32_t knownTags = value.ops->readTagged != nullptr ? sink_.nextSize() : 0;
+      sink_.varint(knownTags + unknown.size());
       if (value.ops->readTagged != nullptr) value.ops->readTagged(value.object, *this);
     }
     tagPass_ = false;
@@ -342,7 +351,7 @@ Status measure(std::span<const Encodable> messages, bool contiguous, SizeSink& s
 Result<std::uint64_t> encodedSize(ConstMessage message, std::int16_t version) {
   const Encodable encodable{message, version};
   SizeSink sizing;
-  KLAMM_TRY(measure({&encodable, 1}, false, sizing));
+  KLAMM_TRY(measure({&encodable, 1}, /*contiguous=*/false, sizing));
   return sizing.total();
 }
 

@@ -38,7 +38,8 @@ class MessageConverter {
   explicit MessageConverter(const LegacyMessage& outer) {
     header_.magic = outer.magic;
     header_.attributes = outer.isLogAppendTime ? BatchHeader::kTimestampTypeFlag : std::int16_t{0};
-    header_.baseTimestamp = header_.maxTimestamp = outer.timestamp;
+    header_.baseTimestamp = outer.timestamp;
+    header_.maxTimestamp = outer.timestamp;
   }
 
   /// Returns false, and adds nothing, if the message has another format or its offset cannot follow the last one.
@@ -53,8 +54,10 @@ class MessageConverter {
     const std::size_t start = records_.size();
     records_.resize(start + lengthSize(body) + body);  // the attributes and the header count stay 0
     std::byte* at = storeLength(records_.data() + start, body) + 1;
-    at = storeLength(storeVarint(at, timestampDelta), static_cast<std::size_t>(delta));
-    (void)storeField(storeField(at, message.key), message.value);
+    at = storeVarint(at, timestampDelta);
+    at = storeLength(at, static_cast<std::size_t>(delta));
+    at = storeField(at, message.key);
+    (void)storeField(at, message.value);
     header_.lastOffsetDelta = static_cast<std::int32_t>(delta);
     ++header_.count;
     return true;

@@ -70,7 +70,8 @@ class StreamReader {
       return false;
     }
     before_ += static_cast<std::uint64_t>(at_ - begin_);
-    begin_ = at_ = piece->data();
+    begin_ = piece->data();
+    at_ = begin_;
     end_ = begin_ + piece->size();
     return begin_ != end_;
   }

@@ -50,6 +50,10 @@ class JaasScanner {
            static_cast<unsigned char>(c) >= 0x80 || std::string_view("._-$*").find(c) != std::string_view::npos;
   }
 
+  char takeCharacter() {
+    ++at_;
+    return text_[at_ - 1];
+  }
   void skipPast(std::string_view end, std::size_t from) {
     const std::size_t found = text_.find(end, from);
     at_ = found == std::string_view::npos ? text_.size() : found + end.size();
@@ -69,10 +73,10 @@ class JaasScanner {
   }
 
   Result<std::string> quoted() {
-    const char quote = text_[at_++];
+    const char quote = takeCharacter();
     std::string value;
     while (at_ < text_.size() && text_[at_] != '\n' && text_[at_] != '\r') {
-      const char c = text_[at_++];
+      const char c = takeCharacter();
       if (c == quote) return value;
       if (c == '\\' && at_ < text_.size())
         appendEscaped(value);
@@ -84,15 +88,17 @@ class JaasScanner {
 
   void appendEscaped(std::string& value) {
     const auto isOctal = [](char c) { return c >= '0' && c <= '7'; };
-    const char first = text_[at_++];
+    const char first = takeCharacter();
     if (!isOctal(first)) {
       const std::size_t known = std::string_view("abfnrtv").find(first);
       value += known == std::string_view::npos ? first : "\a\b\f\n\r\t\v"[known];
       return;
     }
     unsigned code = static_cast<unsigned>(first - '0');
-    for (int more = first <= '3' ? 2 : 1; more > 0 && at_ < text_.size() && isOctal(text_[at_]); --more)
-      code = code * 8 + static_cast<unsigned>(text_[at_++] - '0');
+    for (int more = first <= '3' ? 2 : 1; more > 0 && at_ < text_.size() && isOctal(text_[at_]); --more) {
+      const char digit = takeCharacter();
+      code = code * 8 + static_cast<unsigned>(digit - '0');
+    }
     if (code >= 0x80) value += static_cast<char>(0xC0 | (code >> 6));  // UTF-8
     value += static_cast<char>(code >= 0x80 ? 0x80 | (code & 0x3F) : code);
   }
@@ -154,7 +160,12 @@ std::string jaasQuoted(std::string_view value) {
   std::string text = "\"";
   for (const char c : value) {
     if (c == '"' || c == '\\' || c == '\n' || c == '\r') text += '\\';
-    text += c == '\n' ? 'n' : c == '\r' ? 'r' : c;
+    if (c == '\n')
+      text += 'n';
+    else if (c == '\r')
+      text += 'r';
+    else
+      text += c;
   }
   return text + '"';
 }

@@ -43,7 +43,8 @@ class GssapiClient final : public SaslClient {
   std::string firstMessage() override { return first_; }
 
   Result<std::optional<std::string>> respond(std::string_view challenge) override {
-    if (++challenges_ > 2) return std::optional<std::string>();
+    ++challenges_;
+    if (challenges_ > 2) return std::optional<std::string>();
     Result<std::string> message = challenges_ == 1 ? checkProof(challenge) : chooseLayer(challenge);
     if (message) return std::optional(*std::move(message));
     return fail(ErrorCode::SaslAuthenticationFailed,
@@ -99,7 +100,11 @@ class TicketCache final : public Credential {
  public:
   TicketCache(Context context, std::string service) : context_(std::move(context)), service_(std::move(service)) {}
   ~TicketCache() override {
-    if (cache_ != nullptr) (isPrivate_ ? library().krb5_cc_destroy : library().krb5_cc_close)(context_.get(), cache_);
+    if (cache_ == nullptr) return;
+    if (isPrivate_)
+      library().krb5_cc_destroy(context_.get(), cache_);
+    else
+      library().krb5_cc_close(context_.get(), cache_);
   }
   TicketCache(const TicketCache&) = delete;
   TicketCache& operator=(const TicketCache&) = delete;

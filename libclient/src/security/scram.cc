@@ -49,7 +49,14 @@ class ScramAttributes {
 
 std::string escapedName(std::string_view user) {
   std::string name;
-  for (const char& c : user) name += c == ',' ? "=2C" : c == '=' ? "=3D" : std::string_view(&c, 1);
+  for (const char c : user) {
+    if (c == ',')
+      name += "=2C";
+    else if (c == '=')
+      name += "=3D";
+    else
+      name += c;
+  }
   return name;
 }
 

@@ -12,7 +12,8 @@
 
 namespace klamm::security {
 
-/// The seams of a token source. The clock must outlive the source. Threading: value type.
+/// The services that a token source uses, which tests replace. The clock must outlive the source. Threading: value
+/// type.
 struct TokenDependencies {
   const Clock* clock = &systemClock();
   HttpSender http = sendHttp;

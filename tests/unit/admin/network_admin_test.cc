@@ -116,7 +116,7 @@ TEST_F(NetworkAdminTest, RefusesAnOptionThatAnotherWouldOverride) {
   admin_->listOffsets({{{"t", 0}, {}}}, {.readCommitted = true, .nodeId = 1}, note);
   admin_->describeProducers({{"t", 0}}, {.nodeId = 1, .address = "h:1"}, note);
   admin_->describeFeatures({.nodeId = 1, .address = "h:1"},
-                           [&](const auto& one) { codes.push_back(one.error.code()); });
+                           [&](const auto& outcome) { codes.push_back(outcome.error.code()); });
   EXPECT_EQ(codes, std::vector(3, ErrorCode::IllegalArgument));
 }
 
@@ -290,10 +290,10 @@ TEST_F(NetworkAdminTest, CloseFailsCallThatIsBackingOff) {
 
 protocol::DescribeTopicPartitionsResponse page(const std::string& topic, std::vector<std::int32_t> partitions) {
   protocol::DescribeTopicPartitionsResponse response;
-  auto& one = response.topics.emplace_back();
-  one.name = topic;
+  auto& described = response.topics.emplace_back();
+  described.name = topic;
   for (const std::int32_t index : partitions) {
-    auto& partition = one.partitions.emplace_back();
+    auto& partition = described.partitions.emplace_back();
     partition.partitionIndex = index;
     partition.leaderId = 1;
     partition.replicaNodes = {1, 9};
@@ -378,11 +378,11 @@ TEST_F(NetworkAdminTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
     group.groupState = state;
     return response;
   };
-  auto one = network().take<protocol::ListGroupsRequest>();
-  auto two = network().take<protocol::ListGroupsRequest>();
-  EXPECT_EQ(one.node + two.node, 3);
-  one.respond(responseOf("g1", "Stable"));
-  two.respond(responseOf("g2", "Empty"));
+  auto firstCall = network().take<protocol::ListGroupsRequest>();
+  auto secondCall = network().take<protocol::ListGroupsRequest>();
+  EXPECT_EQ(firstCall.node + secondCall.node, 3);
+  firstCall.respond(responseOf("g1", "Stable"));
+  secondCall.respond(responseOf("g2", "Empty"));
   ASSERT_FALSE(result.error);
   ASSERT_EQ(result.value.size(), 1U);
   EXPECT_EQ(result.value[0].groupId, "g1");
@@ -507,25 +507,25 @@ TEST_F(NetworkAdminTest, ListOffsetsQueriesLeadersAndFollowsLeaderChange) {
   Outcomes<TopicPartition, ListedOffset> result;
   admin_->listOffsets({{{"t", 0}, OffsetSpec::latest()}, {{"t", 1}, OffsetSpec::earliest()}}, {},
                       [&](auto outcomes) { result = std::move(outcomes); });
-  const auto leaders = [this](client::NodeId zero, client::NodeId one) {
+  const auto leaders = [this](client::NodeId firstLeader, client::NodeId secondLeader) {
     protocol::MetadataResponse response;
     response.brokers.emplace_back().nodeId = 1;
     auto& topic = response.topics.emplace_back();
     topic.name = "t";
-    topic.partitions.emplace_back().leaderId = zero;
+    topic.partitions.emplace_back().leaderId = firstLeader;
     auto& second = topic.partitions.emplace_back();
     second.partitionIndex = 1;
-    second.leaderId = one;
+    second.leaderId = secondLeader;
     network().take<protocol::MetadataRequest>().respond(response);
   };
   const auto offset = [](std::int32_t partition, ErrorCode code, std::int64_t value) {
     protocol::ListOffsetsResponse response;
     auto& topic = response.topics.emplace_back();
     topic.name = "t";
-    auto& one = topic.partitions.emplace_back();
-    one.partitionIndex = partition;
-    one.errorCode = code;
-    one.offset = value;
+    auto& result = topic.partitions.emplace_back();
+    result.partitionIndex = partition;
+    result.errorCode = code;
+    result.offset = value;
     return response;
   };
   leaders(1, 2);

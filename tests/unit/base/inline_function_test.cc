@@ -10,7 +10,10 @@ namespace {
 TEST(InlineFunction, MovesItsCallableAndDestroysItOnce) {
   auto counter = std::make_shared<int>(0);
   {
-    InlineFunction<int(int)> add = [counter](int by) { return *counter += by; };
+    InlineFunction<int(int)> add = [counter](int by) {
+      *counter += by;
+      return *counter;
+    };
     InlineFunction<int(int)> moved = std::move(add);
     EXPECT_FALSE(add);
     EXPECT_EQ(moved(3), 3);

@@ -23,7 +23,10 @@ TEST(LifetimeTest, ACallbackDoesNothingAfterItsOwnerIsDestroyed) {
 
 TEST(LifetimeTest, ACallbackReturnsFalseAfterTheEnd) {
   Lifetime lifetime;
-  const std::function<bool()> step = lifetime.guard([steps = 0]() mutable { return ++steps < 10; });
+  const std::function<bool()> step = lifetime.guard([steps = 0]() mutable {
+    ++steps;
+    return steps < 10;
+  });
   EXPECT_TRUE(step());
   lifetime.end();
   EXPECT_TRUE(lifetime.hasEnded());

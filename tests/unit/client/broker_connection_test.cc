@@ -97,7 +97,7 @@ TEST_F(NetworkClientTest, RebootstrapsWhenKnownAddressHostsDifferentBroker) {
   client_->setClusterId("cluster");
   client_->retain({{.id = 1, .host = "one", .port = 1}, {.id = 2, .host = "two", .port = 2}});
   send(2, "on two");
-  FakeConnection& two = negotiate();
+  FakeConnection& secondBroker = negotiate();
   send(1, "on one");
   FakeConnection& firstBroker = transport_.last();
   firstBroker.open();
@@ -105,7 +105,7 @@ TEST_F(NetworkClientTest, RebootstrapsWhenKnownAddressHostsDifferentBroker) {
   refusal.errorCode = ErrorCode::RebootstrapRequired;
   firstBroker.respond(firstBroker.takeRequest(), refusal);
   EXPECT_TRUE(firstBroker.isClosed());
-  EXPECT_TRUE(two.isClosed()) << "the other broker's address may be stale too";
+  EXPECT_TRUE(secondBroker.isClosed()) << "the other broker's address may be stale too";
   EXPECT_EQ(ended_, (Ended{"on one NETWORK_EXCEPTION", "on two NETWORK_EXCEPTION"}));
   send(kAnyNode, "metadata");
   EXPECT_EQ(transport_.last().to.host, "boot");

@@ -197,7 +197,7 @@ struct KeyEffect {
 
 const std::string kPem = "-----BEGIN X-----\n-----END X-----\n";
 
-const std::vector<KeyEffect> kWires = {
+const std::vector<KeyEffect> kKeyEffects = {
     {kAll, "bootstrap.servers", "b:2", {"client.bootstrap"}},
     {kAll, "client.id", "me", {"client.clientId"}},
     {kProducer, "request.timeout.ms", "1000", {"client.requestTimeout", "producer.requestTimeout"}},
@@ -323,7 +323,7 @@ Config baseOf(ClientKind kind, const KeyEffect& effect) {
 }
 
 TEST(Wiring, EachKeyChangesItsOwnSettingAndNoOther) {
-  for (const KeyEffect& effect : kWires) {
+  for (const KeyEffect& effect : kKeyEffects) {
     for (const ClientKind kind : {ClientKind::Producer, ClientKind::Consumer, ClientKind::Admin}) {
       if ((effect.clients & static_cast<unsigned>(kind)) == 0) continue;
       Config config = baseOf(kind, effect);
@@ -340,7 +340,7 @@ TEST(Wiring, UnusedKeysAreDocumentedAsHavingNoEffect) {
     const std::string name(row.name);
     if (kCheckedElsewhere.contains(name) || name.starts_with("sasl.")) continue;  // see tests/unit/security
     unsigned wired = 0;
-    for (const KeyEffect& effect : kWires) wired |= effect.key == name ? effect.clients : 0;
+    for (const KeyEffect& effect : kKeyEffects) wired |= effect.key == name ? effect.clients : 0;
     const bool mentionsNoEffect = std::any_of(std::begin(kNoEffect), std::end(kNoEffect), [&](std::string_view phrase) {
       return row.doc.find(phrase) != std::string_view::npos;
     });

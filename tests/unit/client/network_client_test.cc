@@ -95,10 +95,10 @@ TEST_F(NetworkClientTest, PrefersTheReadyConnectionWithTheFewestRequests) {
   send(1, "a");
   negotiate();
   send(2, "b");
-  FakeConnection& two = negotiate();
-  two.respond(two.takeRequest(), MetadataResponse());
+  FakeConnection& secondBroker = negotiate();
+  secondBroker.respond(secondBroker.takeRequest(), MetadataResponse());
   send(kAnyNode, "any");
-  EXPECT_EQ(two.unread(), 1U);
+  EXPECT_EQ(secondBroker.unread(), 1U);
 }
 
 /// Node 1 has a ready connection for general requests, and one for fetches.
@@ -169,11 +169,11 @@ TEST_F(NodeHealthTest, ANodeThatAnswersAgainIsUsedAgain) {
 TEST_F(NodeHealthTest, ANodeThatRefusesIsLeftOnceAnotherHasAnswered) {
   for (int i = 0; i < 3; ++i) refuse(kAnyNode, ErrorCode::LeaderNotAvailable);
   ASSERT_EQ(transport_.last().to.host, "two");
-  FakeConnection& two = negotiate();
+  FakeConnection& secondBroker = negotiate();
   for (const char* name : {"a", "b"}) send(kAnyNode, name);
-  EXPECT_EQ(two.unread(), 2U);
+  EXPECT_EQ(secondBroker.unread(), 2U);
   loop_.advance(Millis(1));
-  for (int i = 0; i < 2; ++i) two.respond(two.takeRequest(), MetadataResponse());
+  for (int i = 0; i < 2; ++i) secondBroker.respond(secondBroker.takeRequest(), MetadataResponse());
   loop_.advance(std::chrono::minutes(1));
   for (const char* name : {"c", "d"}) send(kAnyNode, name);
   EXPECT_EQ(general_->unread(), 1U) << "an old refusal should not count";
@@ -192,14 +192,14 @@ TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight
   client_->retain({*client_->node(1), *client_->node(2)});
   send(1, "a");
   send(2, "idle");
-  FakeConnection& two = negotiate();
-  two.respond(two.takeRequest(), MetadataResponse());
+  FakeConnection& secondBroker = negotiate();
+  secondBroker.respond(secondBroker.takeRequest(), MetadataResponse());
   FakeConnection& firstBroker = *transport_.connections.front();
   firstBroker.open();
   firstBroker.respond(firstBroker.takeRequest(), versionsOf({{3, 0, 13}}));
   client_->retain({{.id = 3, .host = "three", .port = 3}});
   loop_.runPosted();
-  EXPECT_TRUE(two.isClosed());
+  EXPECT_TRUE(secondBroker.isClosed());
   EXPECT_FALSE(firstBroker.isClosed());
   EXPECT_EQ(client_->node(1), std::nullopt);
   client_->shutDown();

@@ -50,7 +50,8 @@ TEST(Loop, TimerRescheduledInThePastDoesNotStarveLoop) {
     Loop& loop;
     int& fired;
     void operator()() {
-      if (++fired == 2) loop.schedule(loop.now() + Millis(10), [&running = loop] { running.stop(); });
+      ++fired;
+      if (fired == 2) loop.schedule(loop.now() + Millis(10), [&running = loop] { running.stop(); });
       loop.schedule(loop.now() - Millis(1), RepeatingTimer{loop, fired});
     }
   };

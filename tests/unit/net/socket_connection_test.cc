@@ -47,7 +47,11 @@ Socket connectRaw(const Endpoint& to) { return Socket::connect(to.port, to.host)
 /// Reads until the other side closes.
 std::string readToEnd(const Socket& socket) {
   std::string all;
-  for (std::string part; !(part = socket.read().value_or("")).empty();) all += part;
+  for (;;) {
+    const std::string part = socket.read().value_or("");
+    if (part.empty()) break;
+    all += part;
+  }
   return all;
 }
 
@@ -110,7 +114,8 @@ TEST(Connection, DetectsPeerCloseWhileReadingIsPaused) {
 TEST(Connection, HandlerThatPausesOnPeerCloseCanStillSend) {
   struct PausingRecorder final : Recorder {
     void onPeerEnded(Connection& connection) override {
-      if (ends++ == 0) connection.pauseReading();
+      ++ends;
+      if (ends == 1) connection.pauseReading();
       onFrame(connection, Buffer::copyOf("end"));
     }
     int ends = 0;
@@ -362,7 +367,8 @@ TEST(Connection, PreservesEachSendersOrder) {
   std::vector<int> next(kSenders, 0);
   for (const std::string& frame : server->frames()) {
     const int sender = frame[0] - '0';
-    ASSERT_EQ(std::stoi(frame.substr(2)), next[sender]++);
+    ASSERT_EQ(std::stoi(frame.substr(2)), next[sender]);
+    ++next[sender];
   }
 }
 
@@ -515,7 +521,7 @@ TEST(Listener, RecoversAfterRunningOutOfDescriptors) {
   few.rlim_cur = 200;
   ::setrlimit(RLIMIT_NOFILE, &few);
   std::vector<int> taken;
-  for (int fd; (fd = ::dup(peer.get())) >= 0;) taken.push_back(fd);
+  for (int fd = ::dup(peer.get()); fd >= 0; fd = ::dup(peer.get())) taken.push_back(fd);
   const auto address = numericAddress(at.host, at.port).front();
   ASSERT_EQ(::connect(peer.get(), address.get(), address.length), 0);  // succeeds because of the listen backlog
   net.run([] { return 0; });

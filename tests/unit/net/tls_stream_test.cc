@@ -57,7 +57,7 @@ class MisbehavingClient {
   BIO* out_ = nullptr;
 };
 
-/// A server stream that has completed its handshake with an MisbehavingClient.
+/// A server stream that has completed its handshake with a MisbehavingClient.
 class TlsStreamTest : public testing::Test {
  protected:
   void shakeHands(MisbehavingClient& client) {

@@ -82,7 +82,11 @@ TEST(BatchBuilder, EarlyCompressionBuildsSameBatchInProvidedMemory) {
   BatchMemory given;
   CompressionScratch scratch;
   ASSERT_TRUE(ahead.compress(
-      {CompressionType::Zstd, {}}, [&given](std::size_t bytes) { return given = BatchMemory::allocate(bytes); },
+      {CompressionType::Zstd, {}},
+      [&given](std::size_t bytes) {
+        given = BatchMemory::allocate(bytes);
+        return given;
+      },
       scratch));
   EXPECT_TRUE(ahead.isCompressed());
   EXPECT_EQ(ahead.estimatedSize(0.5F), ahead.sizeInBytes()) << "the estimate should be exact after compression";

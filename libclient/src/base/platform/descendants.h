@@ -56,7 +56,9 @@ inline void killChildren() noexcept {
   constexpr long kNameOffset = 19;
   const int processes = ::open("/proc", O_RDONLY);
   char entries[4096];
-  for (long size = 0; (size = ::syscall(SYS_getdents64, processes, entries, sizeof(entries))) > 0;) {
+  for (;;) {
+    const long size = ::syscall(SYS_getdents64, processes, entries, sizeof(entries));
+    if (size <= 0) break;
     unsigned short length = 0;
     for (long at = 0; at < size; at += length) {
       std::memcpy(&length, entries + at + kLengthOffset, sizeof(length));

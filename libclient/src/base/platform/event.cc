@@ -24,7 +24,11 @@ namespace {
 
 int openEvent(int ends[2]) noexcept {
 #ifdef __linux__
-  if (usesLinuxCalls()) return ends[0] = ends[1] = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (usesLinuxCalls()) {
+    ends[0] = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    ends[1] = ends[0];
+    return ends[0];
+  }
 #endif
   return openPipe(ends, O_NONBLOCK);
 }

@@ -54,7 +54,12 @@ void parseConfig(std::string_view text, Millis& value) {
 }
 void parseConfig(std::string_view text, Acks& value) {
   text = trimmed(text);
-  value = text == "0" ? Acks::None : text == "1" ? Acks::Leader : Acks::All;
+  if (text == "0")
+    value = Acks::None;
+  else if (text == "1")
+    value = Acks::Leader;
+  else
+    value = Acks::All;
 }
 void parseConfig(std::string_view text, std::string& value) { value = trimmed(text); }
 void parseConfig(std::string_view text, std::vector<std::string>& value) { value = splitDistinct(text); }

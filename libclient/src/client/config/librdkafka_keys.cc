@@ -25,6 +25,18 @@ std::string_view moduleOf(const ForeignKey& key) {
   return key.names.starts_with("sasl.kerberos.") ? kKerberosModule : kOAuthModule;
 }
 
+/// `mechanism` is in lower case.
+std::string_view moduleOfMechanism(std::string_view mechanism) {
+  if (mechanism.empty() || mechanism == "gssapi") return kKerberosModule;
+  if (mechanism == "oauthbearer" || mechanism == "aws_msk_iam") return kOAuthModule;
+  return kPasswordModule;
+}
+
+std::string_view mechanismsOf(std::string_view module) {
+  if (module == kPasswordModule) return "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
+  return module == kOAuthModule ? "OAUTHBEARER" : "GSSAPI";
+}
+
 bool isForOtherClients(std::string_view name, ClientKind client) {
   const ForeignKey* key = findForeignKey(name);
   return key != nullptr && key->isRenamed() && !key->isFor(client);
@@ -171,10 +183,7 @@ class KeyTranslator {
       problems_.add(
           "sasl.oauthbearer.grant.type must be client_credentials or urn:ietf:params:oauth:grant-type:jwt-bearer");
     }
-    const std::string mechanism = word("sasl.mechanism");
-    const bool isKerberos = mechanism.empty() || mechanism == "gssapi";
-    const bool isOAuth = mechanism == "oauthbearer" || mechanism == "aws_msk_iam";
-    const std::string_view module = isKerberos ? kKerberosModule : isOAuth ? kOAuthModule : kPasswordModule;
+    const std::string_view module = moduleOfMechanism(word("sasl.mechanism"));
     const bool logsIn = word("security.protocol").starts_with("sasl");
     const auto given = security::JaasConfig::parse(text("sasl.jaas.config"));
     ConfigEntries options;
@@ -192,7 +201,7 @@ class KeyTranslator {
       }
     }
     if (has("sasl.jaas.config") || (options.empty() && !(asksForKerberos && logsIn))) return;
-    if (isKerberos) addKerberosDefaults(options);
+    if (module == kKerberosModule) addKerberosDefaults(options);
     std::string jaas = fmt::format("{} required", module);
     for (const auto& [name, value] : options)
       jaas += ' ' + security::jaasQuoted(name) + '=' + security::jaasQuoted(value);
@@ -201,9 +210,7 @@ class KeyTranslator {
 
   /// Programs often set the keys of all mechanisms, and then choose one. Without that choice, it is a mistake.
   void reportOtherMechanism(const ForeignKey& key) {
-    const std::string_view needed = moduleOf(key) == kPasswordModule ? "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
-                                    : moduleOf(key) == kOAuthModule  ? "OAUTHBEARER"
-                                                                     : "GSSAPI";
+    const std::string_view needed = mechanismsOf(moduleOf(key));
     if (has("sasl.mechanism"))
       warnings_.push_back(fmt::format("librdkafka's key {} is ignored; it needs sasl.mechanism={}", key.names, needed));
     else

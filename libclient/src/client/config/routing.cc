@@ -34,7 +34,8 @@ Result<net::Route::AddressMap> parseAddressMap(std::string_view list) {
       return fail(ErrorCode::InvalidClientConfig,
                   fmt::format("klamm.address.map: entry {} is not in the form HOST:PORT=HOST:PORT", map.size() + 1));
     }
-    if (seen.emplace(lowerCase(from->toString()), to->toString()).first->second != to->toString()) {
+    const auto firstEntry = seen.emplace(lowerCase(from->toString()), to->toString()).first;
+    if (firstEntry->second != to->toString()) {
       return fail(ErrorCode::InvalidClientConfig,
                   fmt::format("klamm.address.map: entry {} maps an address for the second time", map.size() + 1));
     }
@@ -96,7 +97,7 @@ Status applyCanonicalNames(ClientSettings& settings, const Log& log, const net::
     if (std::find(canonical.begin(), canonical.end(), endpoint) == canonical.end())
       canonical.push_back(std::move(endpoint));
   };
-  for (;; std::this_thread::sleep_for(std::min<Duration>(settings.retryBackoff, deadline - systemClock().now()))) {
+  for (;;) {
     std::string failures;
     for (const net::Endpoint& given : settings.bootstrap) {
       if (settings.route && !settings.route->isDirect(given)) {
@@ -107,7 +108,10 @@ Status applyCanonicalNames(ClientSettings& settings, const Log& log, const net::
         failures += fmt::format("{}cannot resolve {}", failures.empty() ? "" : "; ", addresses.error().context());
       }
     }
-    if (canonical.empty() && systemClock().now() < deadline) continue;
+    if (canonical.empty() && systemClock().now() < deadline) {
+      std::this_thread::sleep_for(std::min<Duration>(settings.retryBackoff, deadline - systemClock().now()));
+      continue;
+    }
     if (canonical.empty()) return fail(ErrorCode::BootstrapResolutionFailed, "bootstrap.servers: " + failures);
     if (!failures.empty()) log.warn("bootstrap.servers: {}", failures);
     settings.bootstrap = std::move(canonical);
@@ -117,16 +121,20 @@ Status applyCanonicalNames(ClientSettings& settings, const Log& log, const net::
 
 std::string sharedAddressWarning(const ClientSettings& settings, const std::vector<Node>& nodes) {
   if (!settings.route) return {};
-  std::map<std::string, std::pair<std::int32_t, bool>> owners;  // the node, and whether it is mapped
+  struct Owner {
+    std::int32_t node;
+    bool isMapped;
+  };
+  std::map<std::string, Owner> owners;
   for (const Node& node : nodes) {
     const net::Endpoint advertised{node.host, static_cast<std::uint16_t>(node.port)};
     const net::Endpoint destination = settings.route->destination(advertised);
     const bool isMapped = destination != advertised;
     const std::string key = lowerCase(destination.toString() + " " + (settings.tls ? node.host : ""));
-    const auto [owner, isFirst] = owners.try_emplace(key, node.id, isMapped);
-    if (isFirst || (!isMapped && !owner->second.second)) continue;
+    const auto [owner, isFirst] = owners.try_emplace(key, Owner{node.id, isMapped});
+    if (isFirst || (!isMapped && !owner->second.isMapped)) continue;
     return fmt::format("klamm.address.map sends nodes {} and {} to {}: each broker needs its own address",
-                       owner->second.first, node.id, destination.toString());
+                       owner->second.node, node.id, destination.toString());
   }
   return {};
 }

@@ -16,7 +16,7 @@ namespace klamm::client {
   return {error.code(), std::move(subject)};
 }
 
-/// Returns true for the errors in a topic's metadata that the application must hear of. The others may pass.
+/// Returns true for the errors in a topic's metadata that the application must hear of. The others are transient.
 [[nodiscard]] inline bool refusesTopic(ErrorCode code) noexcept {
   return code == ErrorCode::TopicAuthorizationFailed || code == ErrorCode::InvalidTopicException;
 }

@@ -6,6 +6,7 @@
 #include <new>
 #include <utility>
 
+#include "base/check.h"
 #include "base/peer_text.h"
 
 namespace klamm::client {
@@ -63,7 +64,12 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   const auto isOver = [&](const Stall& stall) { return since - stall.last > options_.memory; };
   if (now >= nextSweep_) {
     nextSweep_ = now + options_.memory;
-    for (auto at = stalls_.begin(); at != stalls_.end();) at = isOver(at->second) ? erase(at, {}) : std::next(at);
+    for (auto at = stalls_.begin(); at != stalls_.end();) {
+      if (isOver(at->second))
+        at = erase(at, {});
+      else
+        ++at;
+    }
   }
   auto at = stalls_.find(subject);
   if (at != stalls_.end() && (isOver(at->second) || at->second.offset != details.offset)) {
@@ -77,7 +83,8 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   isEmpty_.store(false, std::memory_order_relaxed);
   Stall& stall = at->second;
   stall.last = now;
-  const bool hasNewError = std::exchange(stall.code, error.code()) != error.code() || isNew;
+  const bool hasNewError = isNew || stall.code != error.code();
+  stall.code = error.code();
   // A brief wait at an offset is normal.
   if (hasNewError && details.offset < 0 && log_.enabled(LogLevel::Debug))
     log_.debug("cannot {} {} yet: {}", options_.activity, subjectText(subject, -1), stallCause(error, details.node));
@@ -97,7 +104,8 @@ std::string StallLog::summarize(const Stall& stall) {
     // Subjects that began to fail together reach their limit at slightly different times.
     if (other.code != stall.code || other.last - other.since < options_.warnAfter / 2) continue;
     if (!std::exchange(other.wasReported, true)) ++reported_;
-    if (++count <= kSubjectsNamed) text += (count == 1 ? "" : ", ") + subjectText(key, other.offset);
+    ++count;
+    if (count <= kSubjectsNamed) text += (count == 1 ? "" : ", ") + subjectText(key, other.offset);
   }
   return count <= kSubjectsNamed ? text : fmt::format("{} and {} more", text, count - kSubjectsNamed);
 }
@@ -108,7 +116,9 @@ void StallLog::end(Subject subject, std::optional<TimePoint> recoveredAt) noexce
 }
 
 StallLog::Stalls::iterator StallLog::erase(Stalls::iterator at, std::optional<TimePoint> recoveredAt) {
-  if (at->second.wasReported && --reported_ == 0) {
+  if (at->second.wasReported) --reported_;
+  KLAMM_CHECK(reported_ < stalls_.size());  // it counts only the stalls that remain
+  if (at->second.wasReported && reported_ == 0) {
     quietUntil_.clear();
     try {
       if (recoveredAt && log_.enabled(LogLevel::Info)) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "protocol/field_versions.h"
@@ -25,20 +26,22 @@ CoordinatorDriver::CoordinatorDriver(const ClientSettings& settings, net::Loop& 
     : settings_(settings), loop_(loop), network_(network), random_(random), log_(std::move(log)) {}
 
 void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoint deadline, Callback callback) {
-  const auto lookupKey = std::make_shared<const Key>(type, std::string(key));
+  const auto lookupKey = std::make_shared<const Key>(Key{type, std::string(key)});
   Error closed;
   {
     MutexLock lock(mutex_);
     closed = closed_;
     if (!closed) {
       Entry& entry = entries_[*lookupKey];
+      KLAMM_CHECK(entry.isLookingUp || entry.waiters.empty());
       entry.waiters.reserve(entry.waiters.size() + 1);  // nothing may throw once the task is posted
       // Each waiter has its own deadline, independent of the request.
       loop_.post([this, lookupKey, deadline, starts = !entry.isLookingUp] {
         loop_.schedule(deadline, [this, lookupKey] { expire(*lookupKey); });
         if (starts) send(lookupKey);
       });
-      if (!std::exchange(entry.isLookingUp, true)) entry.startedAt = loop_.now();
+      if (!entry.isLookingUp) entry.startedAt = loop_.now();
+      entry.isLookingUp = true;
       entry.waiters.push_back({deadline, std::move(callback)});
       return;
     }
@@ -48,14 +51,14 @@ void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoi
 
 std::optional<NodeId> CoordinatorDriver::known(CoordinatorType type, std::string_view key) const {
   MutexLock lock(mutex_);
-  const auto at = entries_.find(Key(type, key));
+  const auto at = entries_.find(Key{type, std::string(key)});
   return at == entries_.end() ? std::nullopt : at->second.node;
 }
 
 bool CoordinatorDriver::isFailing(CoordinatorType type, std::string_view key) const {
   {
     MutexLock lock(mutex_);
-    const auto at = entries_.find(Key(type, key));
+    const auto at = entries_.find(Key{type, std::string(key)});
     if (at == entries_.end() || !at->second.isLookingUp) return false;
     if (at->second.failures > 0) return true;
     // The last connection failure may be older than the lookup, so a quick response gets its chance.
@@ -66,7 +69,7 @@ bool CoordinatorDriver::isFailing(CoordinatorType type, std::string_view key) co
 
 void CoordinatorDriver::markUnknown(CoordinatorType type, std::string_view key, NodeId node) {
   MutexLock lock(mutex_);
-  const auto at = entries_.find(Key(type, key));
+  const auto at = entries_.find(Key{type, std::string(key)});
   if (at != entries_.end() && at->second.node == node) at->second.node.reset();
 }
 
@@ -78,11 +81,11 @@ void CoordinatorDriver::send(const KeyPtr& key) {
       kAnyNode, Channel::General,
       [key](std::int16_t version) -> Result<protocol::FindCoordinatorRequest> {
         protocol::FindCoordinatorRequest request;
-        request.keyType = static_cast<std::int8_t>(key->first);
+        request.keyType = static_cast<std::int8_t>(key->type);
         if (protocol::versions::find_coordinator_request::kKey.contains(version))
-          request.key = key->second;
+          request.key = key->name;
         else
-          request.coordinatorKeys = {key->second};
+          request.coordinatorKeys = {key->name};
         return request;
       },
       {.timeout = settings_.requestTimeout},
@@ -95,12 +98,12 @@ void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoord
     return;
   }
   if (!response->coordinators.empty()) {
-    const auto& one = response->coordinators.front();
-    if (one.errorCode != ErrorCode::None) {
-      onFailed(key, Error(one.errorCode, one.errorMessage.value_or("")));
+    const auto& coordinator = response->coordinators.front();
+    if (coordinator.errorCode != ErrorCode::None) {
+      onFailed(key, Error(coordinator.errorCode, coordinator.errorMessage.value_or("")));
       return;
     }
-    onFound(key, {.id = one.nodeId, .host = one.host, .port = one.port});
+    onFound(key, {.id = coordinator.nodeId, .host = coordinator.host, .port = coordinator.port});
     return;
   }
   if (response->errorCode != ErrorCode::None) {
@@ -126,14 +129,14 @@ void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
-  if (!lookups_.isEmpty()) lookups_.succeed(StallLog::Subject(coordinatedName(key->first, key->second)), loop_.now());
-  log_.debug("coordinator of '{}' is node {}", key->second, node.id);
+  if (!lookups_.isEmpty()) lookups_.succeed(StallLog::Subject(coordinatedName(key->type, key->name)), loop_.now());
+  log_.debug("coordinator of '{}' is node {}", key->name, node.id);
   for (Waiter& waiter : waiters) waiter.callback(node.id);
 }
 
 void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
   if (error.code() != ErrorCode::Closed)  // closing must not allocate
-    lookups_.fail(StallLog::Subject(coordinatedName(key->first, key->second)), error, loop_.now());
+    lookups_.fail(StallLog::Subject(coordinatedName(key->type, key->name)), error, loop_.now());
   std::vector<Waiter> waiters;
   {
     MutexLock lock(mutex_);
@@ -141,7 +144,8 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
     entry.lastFailure = error;
     if (isRetriableFailure(protocol::ApiKey::FindCoordinator, error.code()) && !entry.waiters.empty() && !closed_) {
       const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
-      const TimePoint again = loop_.now() + backoff.after(++entry.failures, random_);
+      ++entry.failures;
+      const TimePoint again = loop_.now() + backoff.after(entry.failures, random_);
       loop_.schedule(again, [this, key] { send(key); });
       return;
     }
@@ -161,9 +165,9 @@ void CoordinatorDriver::expire(const Key& key) {
     if (at == entries_.end()) return;
     cause = at->second.lastFailure;
     const TimePoint now = loop_.now();
-    std::erase_if(at->second.waiters, [&](Waiter& one) {
-      if (one.deadline > now) return false;
-      expired.push_back(std::move(one.callback));
+    std::erase_if(at->second.waiters, [&](Waiter& waiter) {
+      if (waiter.deadline > now) return false;
+      expired.push_back(std::move(waiter.callback));
       return true;
     });
   }

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -35,7 +36,14 @@ class CoordinatorDriver final : public CoordinatorFinder {
   void shutDown(const Error& reason = ErrorCode::Closed);
 
  private:
-  using Key = std::pair<CoordinatorType, std::string>;
+  struct Key {
+    CoordinatorType type;
+    std::string name;  ///< the group id or transactional id
+
+    friend bool operator<(const Key& a, const Key& b) noexcept {
+      return std::tie(a.type, a.name) < std::tie(b.type, b.name);
+    }
+  };
   struct Waiter {
     TimePoint deadline;
     Callback callback;

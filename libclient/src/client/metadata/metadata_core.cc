@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "client/errors/reaction.h"
 
 namespace klamm::client {
@@ -31,11 +32,13 @@ bool isRetriableFailure(const TopicMetadata& topic) {
     return client::isRetriableFailure(protocol::ApiKey::Metadata, error);
   };
   return isTransient(topic.error) || std::any_of(topic.partitions.begin(), topic.partitions.end(),
-                                                 [&](const auto& one) { return isTransient(one.error); });
+                                                 [&](const auto& partition) { return isTransient(partition.error); });
 }
 
 bool hasSameLeaders(const TopicMetadata& topic, const TopicMetadata* before) {
-  const auto leader = [](const PartitionMetadata& one) { return std::pair(one.leader, one.leaderEpoch); };
+  const auto leader = [](const PartitionMetadata& partition) {
+    return std::pair(partition.leader, partition.leaderEpoch);
+  };
   if (before == nullptr) return topic.partitions.empty();
   return before->id == topic.id && std::ranges::equal(before->partitions, topic.partitions, {}, leader, leader);
 }
@@ -124,7 +127,7 @@ TimePoint MetadataCore::nextAttempt() const {
 
 protocol::MetadataRequest MetadataCore::request(TimePoint now) {
   const auto newTopics = std::exchange(newTopics_, {});
-  std::erase_if(touched_, [now](const auto& one) { return one.second <= now; });
+  std::erase_if(touched_, [now](const auto& entry) { return entry.second <= now; });
   isPartial_ = snapshot_->version != 0 && !wantsFullUpdate(now);
   if (now >= std::min(staleAt_, notBefore_ + backoff_.limit)) repeats_ = 0;  // this is no retry
   if (!awaitedSince_) awaitedSince_ = now;
@@ -153,7 +156,8 @@ protocol::MetadataRequest MetadataCore::request(TimePoint now) {
 
 MetadataCore::Outcome MetadataCore::onFailure(TimePoint now, Random& random) {
   inFlight_ = false;
-  notBefore_ = now + backoff_.after(++failures_, random);
+  ++failures_;
+  notBefore_ = now + backoff_.after(failures_, random);
   if (requestedUpdates_ == completedUpdates_) ++requestedUpdates_;
   repeats_ = 0;
   if (!rebootstrap_ || now - awaitedSince_.value_or(now) < rebootstrapTrigger_) return Outcome::Failed;
@@ -196,6 +200,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   for (const auto& [name, until] : touched_) refuseIfTooLong(name, *next);
   snapshot_ = std::move(next);
   inFlight_ = false;
+  KLAMM_CHECK(completedUpdates_ <= sentUpdates_ && sentUpdates_ <= requestedUpdates_);
   completedUpdates_ = sentUpdates_;
   if (!isPartial_) {
     staleAt_ = now + maxAge;
@@ -226,7 +231,7 @@ std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::Metada
   const TopicMetadata* known = snapshot_->topic(topic->name);
   // A recreated topic restarts its epochs.
   const bool same = comparesEpochs_ && known != nullptr && known->id == topic->id;
-  for (const auto& one : from.partitions) topic->partitions.push_back(partitionOf(one));
+  for (const auto& partition : from.partitions) topic->partitions.push_back(partitionOf(partition));
   std::sort(topic->partitions.begin(), topic->partitions.end(),
             [](const auto& a, const auto& b) { return a.partition < b.partition; });
   for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
@@ -265,6 +270,7 @@ bool MetadataCore::applyHints(const std::vector<LeaderHint>& hints, const std::v
       next->topics[hint.topic] = topic;
     }
     auto& partition = topic->partitions[static_cast<std::size_t>(hint.partition)];
+    KLAMM_CHECK(partition.partition == hint.partition);  // merged() leaves no gaps
     partition.leader = hint.leader;
     partition.leaderEpoch = hint.leaderEpoch;
     partition.error = ErrorCode::None;

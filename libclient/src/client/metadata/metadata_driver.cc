@@ -41,7 +41,8 @@ Snapshot MetadataDriver::snapshot() const {
 
 void MetadataDriver::touch(std::string_view topic) {
   MutexLock lock(mutex_);
-  if (core_.touch(topic, loop_.now())) scheduleRunLocked();
+  const bool isNew = core_.touch(topic, loop_.now());
+  if (isNew) scheduleRunLocked();
 }
 
 void MetadataDriver::setTopics(std::vector<std::string> topics) {
@@ -88,7 +89,8 @@ void MetadataDriver::applyHints(const std::vector<LeaderHint>& hints, const std:
 
 std::uint64_t MetadataDriver::addListener(Listener listener) {
   MutexLock lock(mutex_);
-  listeners_.emplace(++lastListener_, std::make_shared<Listener>(std::move(listener)));
+  ++lastListener_;
+  listeners_.emplace(lastListener_, std::make_shared<Listener>(std::move(listener)));
   return lastListener_;
 }
 

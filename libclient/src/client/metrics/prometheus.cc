@@ -58,7 +58,8 @@ std::string toPrometheus(const Metrics& metrics) {
       value /= 1e9;
     }
     std::string labels = prometheusLabels(metric);
-    if (const int earlier = seen[{name, labels}]++; earlier > 0) labels += fmt::format("duplicate=\"{}\",", earlier);
+    const int earlier = seen[{name, labels}]++;
+    if (earlier > 0) labels += fmt::format("duplicate=\"{}\",", earlier);
     if (!labels.empty()) labels.pop_back();
     if (!std::isnan(value)) samples[name] += fmt::format("{}{{{}}} {}\n", name, labels, value);
   }

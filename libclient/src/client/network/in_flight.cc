@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace klamm::client {
 namespace {
 
@@ -52,6 +54,7 @@ bool InFlightRequests::contains(std::int32_t correlationId) const noexcept {
 }
 
 std::unique_ptr<Call> InFlightRequests::takeWritten() noexcept {
+  KLAMM_CHECK(awaitsWrite());
   std::unique_ptr<Call> call = std::move(requests_.back().call);
   requests_.pop_back();
   return call;

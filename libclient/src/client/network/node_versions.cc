@@ -55,7 +55,8 @@ Error withNeededRelease(const Error& error, Call& call, std::int16_t version) {
   if (error.code() != ErrorCode::UnsupportedVersion) return error;
   try {
     while (version < call.maxVersion()) {
-      if (call.encode(++version, 0, std::nullopt)) return needingVersion(error.context(), call.key(), version);
+      ++version;
+      if (call.encode(version, 0, std::nullopt)) return needingVersion(error.context(), call.key(), version);
     }
   } catch (const std::bad_alloc&) {  // the call must still get its error
   }

@@ -1,8 +1,8 @@
 #include "client/network/socket_network_client.h"
 
 #include <algorithm>
+#include <compare>
 #include <iterator>
-#include <tuple>
 #include <utility>
 
 #include "client/config/routing.h"
@@ -34,6 +34,16 @@ enum class NodeReadiness : std::uint8_t {
   Failing,      ///< it has timed out or cannot be reached; these nodes take turns
 };
 
+/// The node with the lowest rank gets the call.
+struct Rank {
+  NodeReadiness readiness;
+  std::int64_t place;  ///< among the nodes with this readiness
+  std::uint64_t tieBreaker;
+  NodeId node;
+
+  friend auto operator<=>(const Rank&, const Rank&) = default;
+};
+
 void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
             const std::array<std::shared_ptr<BrokerConnection>, kChannels>& connections) {
   std::copy_if(connections.begin(), connections.end(), std::back_inserter(list),
@@ -60,10 +70,11 @@ struct SocketNetworkClient::Candidate {
   }
   [[nodiscard]] bool isUnreachable() const { return general() && general()->failing(); }
   [[nodiscard]] bool isConnected() const {
-    return std::ranges::any_of(connections,
-                               [](const auto& one) { return one && one->state() == ConnectionState::State::Ready; });
+    return std::ranges::any_of(connections, [](const auto& connection) {
+      return connection && connection->state() == ConnectionState::State::Ready;
+    });
   }
-  /// Returns the standing, and the place among the nodes that share it.
+  /// Returns the readiness, and the place among the nodes that share it.
   [[nodiscard]] std::pair<NodeReadiness, std::int64_t> rank(TimePoint now) const {
     const auto counts = [now](std::optional<TimePoint> time) { return time && now < *time + kFailureMemory; };
     const ConnectionStatus status = general() ? general()->status() : ConnectionStatus();
@@ -160,14 +171,16 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
           !broker.isOmitted || isDirect(id) || (id >= 0 && !broker.mustBeListed && !broker.isAddressSuspect);
       if (!broker.isOmitted) broker.mustBeListed = true;
       broker.isAddressSuspect = false;
-      if (!stays) {
-        for (auto& connection : broker.connections) {
-          if (connection) gone.push_back(std::move(connection));
-        }
+      if (stays) {
+        ++at;
+        continue;
       }
-      at = stays ? std::next(at) : brokers_.erase(at);
+      for (auto& connection : broker.connections) {
+        if (connection) gone.push_back(std::move(connection));
+      }
+      at = brokers_.erase(at);
     }
-    std::erase_if(retired_, [](const auto& one) { return one.expired(); });
+    std::erase_if(retired_, [](const auto& connection) { return connection.expired(); });
     retired_.insert(retired_.end(), gone.begin(), gone.end());
   }
   // A connection with pending calls stays alive until the broker closes it or a request expires.
@@ -240,7 +253,8 @@ Error SocketNetworkClient::explainFailure(NodeId node, Error reason) {
   const bool isBootstrap = std::find(bootstrap.begin(), bootstrap.end(), endpoint) != bootstrap.end();
   if (node < 0 || broker.hasResponded || responder_.empty() || (isBootstrap && !isAnotherBroker)) return reason;
   const ErrorCode code = reason.code() == ErrorCode::RequestTimedOut ? reason.code() : ErrorCode::NetworkException;
-  return broker.unreached = Error(code, explainAdvertised(responder_, endpoint.toString(), reason));
+  broker.unreached = Error(code, explainAdvertised(responder_, endpoint.toString(), reason));
+  return broker.unreached;
 }
 
 std::vector<std::shared_ptr<BrokerConnection>> SocketNetworkClient::allConnections() const {
@@ -447,8 +461,9 @@ std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() co
 /// bootstrap addresses become candidates again (metadata.recovery.strategy=rebootstrap).
 NodeId SocketNetworkClient::leastLoaded() {
   std::vector<Candidate> known = candidates();
-  const bool allFail = !known.empty() && known.front().id >= 0 &&
-                       std::all_of(known.begin(), known.end(), [](const auto& one) { return one.isUnreachable(); });
+  const bool allFail =
+      !known.empty() && known.front().id >= 0 &&
+      std::all_of(known.begin(), known.end(), [](const auto& candidate) { return candidate.isUnreachable(); });
   if (settings_.rebootstrap && (allFail || known.empty())) {
     log_.info("bootstrapping again: no known broker can be reached");
     // A consumer may have recovered without ever using its general connections again.
@@ -459,21 +474,19 @@ NodeId SocketNetworkClient::leastLoaded() {
     }
     known = candidates();
   }
-  using Rank = std::tuple<NodeReadiness, std::int64_t, std::uint64_t, NodeId>;
   const TimePoint now = loop().now();
   std::optional<Rank> best;
   std::optional<Rank> spare;
   for (const Candidate& candidate : known) {
     const auto [readiness, place] = candidate.rank(now);
-    const Rank rank{readiness, place, random_.next(), candidate.id};
+    const Rank rank{.readiness = readiness, .place = place, .tieBreaker = random_.next(), .node = candidate.id};
     best = std::min(best.value_or(rank), rank);
     if (readiness >= NodeReadiness::Unconnected) spare = std::min(spare.value_or(rank), rank);
   }
   if (!best) return kAnyNode;
   // A node that refuses is at least alive. Leave it only once another has answered, since that one may be frozen.
-  if (std::get<NodeReadiness>(*best) == NodeReadiness::Refusing && spare)
-    connect(std::get<NodeId>(*spare), Channel::General);
-  return std::get<NodeId>(*best);
+  if (best->readiness == NodeReadiness::Refusing && spare) connect(spare->node, Channel::General);
+  return best->node;
 }
 
 void SocketNetworkClient::shutDown(const Error& reason) {

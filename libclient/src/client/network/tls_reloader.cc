@@ -3,6 +3,7 @@
 #include <atomic>
 #include <utility>
 
+#include "base/check.h"
 #include "net/tls/context.h"
 
 namespace klamm::client {
@@ -30,11 +31,16 @@ void TlsReloader::awaitNewRead(std::function<void()> done) {
     done();
     return;
   }
-  (isReading_ ? nextWaiters_ : waiters_).push_back(std::move(done));
-  if (!isReading_) read();
+  if (isReading_) {
+    nextWaiters_.push_back(std::move(done));
+    return;
+  }
+  waiters_.push_back(std::move(done));
+  read();
 }
 
 void TlsReloader::read() {
+  KLAMM_CHECK(!isReading_);  // the reads share bytes_ without a lock
   isReading_ = true;
   timer_ = loop_.schedule(loop_.now() + kInterval, [this] {
     hangs_ = true;
@@ -56,14 +62,16 @@ void TlsReloader::read() {
       ++generation_;
       log_.info("the TLS files have changed: new connections use the new certificates");
     }
-    isReading_ = hangs_ = false;
+    isReading_ = false;
+    hangs_ = false;
     freshUntil_ = loop_.now() + kInterval;
     notifyWaiters();
   });
 }
 
 void TlsReloader::notifyWaiters() {
-  const auto released = std::exchange(waiters_, std::exchange(nextWaiters_, {}));
+  const auto released = std::exchange(waiters_, {});
+  waiters_.swap(nextWaiters_);
   if (!waiters_.empty()) read();
   for (const auto& done : released) done();
 }

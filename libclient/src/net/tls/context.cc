@@ -58,6 +58,11 @@ int passwordCallback(char* buffer, int size, int, void* data) {
   return SSL_CTX_set_default_verify_paths(context) == 1;
 }
 
+[[nodiscard]] const char* versionsText(const TlsSettings& settings) noexcept {
+  if (settings.tls12 && settings.tls13) return "TLSv1.2, TLSv1.3";
+  return settings.tls12 ? "TLSv1.2" : "TLSv1.3";
+}
+
 /// Builds an SSL_CTX. Each error names the configuration key at fault.
 class ContextBuilder {
  public:
@@ -218,9 +223,7 @@ TlsContext::TlsContext(SSL_CTX* context, TlsRole role, const TlsSettings& settin
       role_(role),
       checkHost_(settings.checkHost),
       hasCertificate_(settings.privateKey.has_value()),
-      versions_(settings.tls12 && settings.tls13 ? "TLSv1.2, TLSv1.3"
-                : settings.tls12                 ? "TLSv1.2"
-                                                 : "TLSv1.3"),
+      versions_(versionsText(settings)),
       source_(std::move(source)) {}
 
 TlsContext::~TlsContext() {

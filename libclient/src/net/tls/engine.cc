@@ -93,9 +93,10 @@ Status TlsEngine::tryHandshake(std::shared_ptr<const TlsContext> client, std::sh
   KLAMM_TRY_ASSIGN(auto receiver, make(std::move(server), {}, "TLS handshake"));
   X509_VERIFY_PARAM_set1_host(SSL_get0_param(sender->session_->ssl.get()), nullptr, 0);
   KLAMM_TRY(sender->handshake());
-  for (; !sender->toSend().empty(); std::swap(sender, receiver)) {
+  while (!sender->toSend().empty()) {
     KLAMM_TRY(receiver->received(sender->toSend()));
     sender->sent(sender->toSend().size());
+    std::swap(sender, receiver);
   }
   return {};
 }

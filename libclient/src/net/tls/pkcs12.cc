@@ -91,9 +91,12 @@ class Pkcs12Reader {
     const X509_ALGOR* algorithm = nullptr;
     const ASN1_INTEGER* iterations = nullptr;
     PKCS12_get0_mac(nullptr, &algorithm, nullptr, &iterations, store);
-    KLAMM_TRY(spend(OBJ_obj2nid(algorithm->algorithm) == NID_pbmac1 ? iterationsOf(algorithm)
-                    : iterations == nullptr                         ? 1
-                                                                    : ASN1_INTEGER_get(iterations)));
+    long count = 1;
+    if (OBJ_obj2nid(algorithm->algorithm) == NID_pbmac1)
+      count = iterationsOf(algorithm);
+    else if (iterations != nullptr)
+      count = ASN1_INTEGER_get(iterations);
+    KLAMM_TRY(spend(count));
     if (PKCS12_verify_mac(store, access_.password.c_str(), -1) == 1) return true;
     if (!access_.password.empty()) return wrongStorePassword(access_);
     hasNullPassword_ = PKCS12_verify_mac(store, nullptr, 0) == 1;
@@ -161,8 +164,10 @@ class Pkcs12Reader {
     if (!x509) return damagedStore("PKCS12");
     const Owner<ASN1_OBJECT, &ASN1_OBJECT_free> mark(OBJ_txt2obj(kJavaTrustedKeyUsage, 1));
     if (!mark) throw std::bad_alloc();
-    certificates_.push_back({std::move(x509), PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr,
-                             X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0});
+    certificates_.push_back(
+        {.x509 = std::move(x509),
+         .hasKey = PKCS12_SAFEBAG_get0_attr(bag, NID_localKeyID) != nullptr,
+         .isMarkedTrusted = X509at_get_attr_by_OBJ(PKCS12_SAFEBAG_get0_attrs(bag), mark.get(), -1) >= 0});
     return {};
   }
 

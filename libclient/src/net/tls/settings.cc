@@ -35,12 +35,12 @@ constexpr std::size_t kMaxStoreMiB = 16;
   for (;;) {
     const std::size_t begin = text.find(kBegin, at);
     const std::size_t named = begin == std::string::npos ? begin : text.find(kDashes, begin + kBegin.size());
-    if (named == std::string::npos) return result += text.substr(at);
+    if (named == std::string::npos) return result + text.substr(at);
     const std::string label = text.substr(begin + kBegin.size(), named - begin - kBegin.size());
     const std::string ending = fmt::format("-----END {}-----", label);
     const std::size_t body = named + kDashes.size();
     const std::size_t end = text.find(ending, body);
-    if (end == std::string::npos) return result += text.substr(at);
+    if (end == std::string::npos) return result + text.substr(at);
     std::string base64 = text.substr(body, end - body);
     const bool headers = base64.find(':') != std::string::npos;
     result += text.substr(at, begin - at);
@@ -100,7 +100,8 @@ class TlsSettingsReader {
     }
     constexpr std::string_view kBadProtocols =
         "Invalid value {} for configuration ssl.enabled.protocols: TLSv1.3 and TLSv1.2 are supported";
-    settings.tls12 = settings.tls13 = false;
+    settings.tls12 = false;
+    settings.tls13 = false;
     for (const std::string& name : enabled) {
       if (name == "TLSv1.2")
         settings.tls12 = true;
@@ -142,7 +143,7 @@ class TlsSettingsReader {
     if (!isJavaStore(bytes) && bytes.find("-----BEGIN ") != std::string::npos) {
       KLAMM_TRY(checkNoPassword(passwordKey));
       const std::string pem = withLines(bytes);
-      return StoreContents{pem, pem, pem};
+      return StoreContents{.privateKey = pem, .certificateChain = pem, .trusted = pem};
     }
     auto store = readJavaStore(bytes, {.needsKey = locationKey == "ssl.keystore.location",
                                        .password = text(passwordKey),

@@ -162,14 +162,18 @@ class CredentialFinder {
     if (role.arn.empty() || (depth > 0 && profile.contains("aws_access_key_id"))) return keysOf(profile, name);
     if (const std::string file = valueIn(profile, {"web_identity_token_file"}); !file.empty())
       return fromWebIdentity(role, file);
-    const std::string parent = valueIn(profile, {"source_profile"});
-    const std::string source = valueIn(profile, {"credential_source"});
-    KLAMM_TRY_ASSIGN(const AwsCredentials caller, source == "Environment"           ? fromEnvironment()
-                                                  : source == "EcsContainer"        ? fromContainer()
-                                                  : source == "Ec2InstanceMetadata" ? fromInstance()
-                                                  : parent.empty()                  ? keysOf(profile, name)
-                                                                                    : fromProfile(parent, depth + 1));
+    KLAMM_TRY_ASSIGN(const AwsCredentials caller, callerOf(profile, name, depth));
     return assume(role, caller);
+  }
+
+  /// Returns the credentials with which a profile assumes its role.
+  Result<AwsCredentials> callerOf(const AwsValues& profile, const std::string& name, int depth) const {
+    const std::string source = valueIn(profile, {"credential_source"});
+    if (source == "Environment") return fromEnvironment();
+    if (source == "EcsContainer") return fromContainer();
+    if (source == "Ec2InstanceMetadata") return fromInstance();
+    const std::string parent = valueIn(profile, {"source_profile"});
+    return parent.empty() ? keysOf(profile, name) : fromProfile(parent, depth + 1);
   }
 
   /// The session name is part of the principal, which must not change when a connection logs in again.

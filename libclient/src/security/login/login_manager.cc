@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/check.h"
 #include "base/time_limit.h"
 
 namespace klamm::security {
@@ -57,6 +58,7 @@ void LoginManager::onRefused() {
 }
 
 void LoginManager::refresh() {
+  KLAMM_CHECK(!isRefreshing_);
   lastRefresh_ = loop_.now();
   loop_.cancel(std::exchange(timer_, 0));
   isRefreshing_ = true;
@@ -67,7 +69,12 @@ void LoginManager::refresh() {
         KLAMM_TRY_ASSIGN(*obtained, source->obtain(cancelled));
         return {};
       },
-      [this, obtained](const Status& status) { onObtained(status.map([&] { return *obtained; })); });
+      [this, obtained](const Status& status) {
+        if (status)
+          onObtained(*obtained);
+        else
+          onObtained(fail(status.error()));
+      });
 }
 
 void LoginManager::onObtained(const Result<std::shared_ptr<const Credential>>& obtained) {
@@ -116,7 +123,12 @@ void LoginManager::serveWaiters() {
           KLAMM_TRY_ASSIGN(*client, credential->begin(host));
           return {};
         },
-        [this, key, client](const Status& status) { finish(key, status.map([&] { return std::move(*client); })); });
+        [this, key, client](const Status& status) {
+          if (status)
+            finish(key, std::move(*client));
+          else
+            finish(key, fail(status.error()));
+        });
   }
 }
 
