@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "protocol/codec.h"
 #include "protocol/records/leader_change_message.h"
 #include "raft/control_records.h"
@@ -208,7 +209,7 @@ Status MetadataLog::appendLeaderChange(std::int32_t leader, std::int32_t epoch,
   const bool namesVoters = first.isDynamic() && first.offset < 0;
   if (namesVoters) KLAMM_TRY(first.appendTo(batch, now));
   KLAMM_TRY(log_->startLeaderEpoch(epoch));
-  KLAMM_TRY_ASSIGN(first.offset, appendBatch(batch, epoch, true));
+  KLAMM_TRY_ASSIGN(first.offset, appendBatch(batch, epoch, /*isControl=*/true));
   if (namesVoters) voters_.add(std::move(first));
   return {};
 }
@@ -216,7 +217,7 @@ Status MetadataLog::appendLeaderChange(std::int32_t leader, std::int32_t epoch,
 Result<std::int64_t> MetadataLog::appendVoters(const VoterSet& voters, std::int32_t epoch) {
   record::BatchBuilder batch;
   KLAMM_TRY(voters.appendTo(batch, options_.clock->wallMillis()));
-  KLAMM_TRY_ASSIGN(const std::int64_t last, appendBatch(batch, epoch, true));
+  KLAMM_TRY_ASSIGN(const std::int64_t last, appendBatch(batch, epoch, /*isControl=*/true));
   voters_.add({voters.voters, voters.kraftVersion, last});
   return last;
 }
@@ -228,7 +229,7 @@ Result<std::int64_t> MetadataLog::append(const std::vector<Buffer>& values, std:
     if (!builder.append(now, std::nullopt, value.view()))
       return fail(ErrorCode::InvalidRequest, "the change has too many metadata records");
   }
-  return appendBatch(builder, epoch, false);
+  return appendBatch(builder, epoch, /*isControl=*/false);
 }
 
 Result<std::int64_t> MetadataLog::appendBatch(record::BatchBuilder& builder, std::int32_t epoch, bool isControl) {
@@ -281,7 +282,9 @@ Status MetadataLog::appendFetched(const Buffer& batches, std::int32_t epoch) {
 }
 
 void MetadataLog::rollIfDue() {
-  if (rollsNext_) rollsNext_ = !log_->roll(options_.clock->wallMillis());
+  if (!rollsNext_) return;
+  const auto rolled = log_->roll(options_.clock->wallMillis());
+  if (rolled) rollsNext_ = false;
 }
 
 Status MetadataLog::truncateTo(std::int64_t offset) {
@@ -330,6 +333,7 @@ void MetadataLog::finishSync(const Status& status, std::int64_t upTo, std::uint6
     return;
   }
   if (job->disk != nullptr) log_->flushed(*job);
+  KLAMM_CHECK(truncations != truncations_ || upTo <= log_->logEndOffset());  // only a truncation shortens the log
   // After a truncation, the range may hold new records that are not synced yet.
   if (truncations == truncations_) durableEnd_ = std::max(durableEnd_, upTo);
   sync();
@@ -363,7 +367,8 @@ Status MetadataLog::findSnapshot() {
 }
 
 void MetadataLog::beginAt(const LogEnd& snapshot, VoterSet voters) {
-  start_ = snapshot_ = snapshot;
+  start_ = snapshot;
+  snapshot_ = snapshot;
   durableEnd_ = snapshot.offset;
   bytesSinceSnapshot_ = 0;
   // A directory formatted to join a cluster has no voters, so that it cannot start its own quorum.
@@ -403,7 +408,8 @@ Status MetadataLog::replayUpTo(std::int64_t end, const Visitor& visit) {
 // --- writing snapshots -----------------------------------------------------------------------------------------------
 
 void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vector<Buffer>>()> records) {
-  if (end <= snapshot_.offset || std::exchange(isTakingSnapshot_, true)) return;
+  if (end <= snapshot_.offset || isTakingSnapshot_) return;
+  isTakingSnapshot_ = true;
   bytesSinceSnapshot_ = 0;
   const LogEnd id{end, log_->leaderEpochs().epochOf(end - 1)};
   std::function<Status()> write = [disk = options_.disk, path = snapshotPath(options_.directory, id),
@@ -429,11 +435,14 @@ void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vecto
 
 /// Keeps the previous snapshot and the log after it, for lagging replicas and in case the new snapshot is damaged.
 void MetadataLog::snapshotWritten(const LogEnd& snapshot) {
+  KLAMM_CHECK(start_.offset <= snapshot_.offset && snapshot_.offset < snapshot.offset);
   const LogEnd previous = std::exchange(snapshot_, snapshot);
   voters_.forgetBelow(snapshot.offset);
-  if (isPastRetention() && log_->advanceLogStartOffset(previous.offset)) {
-    start_ = previous;
-    rollsNext_ = true;
+  if (isPastRetention()) {
+    if (log_->advanceLogStartOffset(previous.offset)) {
+      start_ = previous;
+      rollsNext_ = true;
+    }
   }
   if (const Status dropped = log_->dropSegmentsBelow(start_.offset); !dropped)
     options_.log.warn("metadata log: {}", dropped.error().context());

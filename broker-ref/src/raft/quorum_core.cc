@@ -77,8 +77,13 @@ bool QuorumCore::isElectable() const {
 
 bool QuorumCore::isMajority(std::size_t count) const { return count * 2 > log_.voters().size(); }
 
-Duration QuorumCore::backoff() const {
-  return ExponentialBackoff{options_.retryBackoff, options_.electionBackoffMax}.after(retries_ + 1);
+TimePoint QuorumCore::electionDeadline(TimePoint now) {
+  return now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
+}
+
+void QuorumCore::scheduleRetry(TimePoint now) {
+  ++retries_;
+  retryAt_ = now + ExponentialBackoff{options_.retryBackoff, options_.electionBackoffMax}.after(retries_);
 }
 
 TimePoint QuorumCore::nextTick() const noexcept {
@@ -92,7 +97,8 @@ void QuorumCore::transitionTo(Role role, const ElectionState& state) {
   KLAMM_CHECK(state.leaderEpoch > epoch() || state_.voted.id == -1 || state.voted == state_.voted);
   const Leadership before = leadership();
   // Merge this change with the actions at the end of the queue, which an earlier change added and nobody has run yet.
-  bool isAnnounced = true, isPersisted = state == state_;
+  bool isAnnounced = true;
+  bool isPersisted = state == state_;
   for (; !actions_.empty(); actions_.pop_back()) {
     if (std::holds_alternative<LeaderChanged>(actions_.back()))
       isAnnounced = false;
@@ -109,7 +115,8 @@ void QuorumCore::transitionTo(Role role, const ElectionState& state) {
   progress_.clear();
   retries_ = 0;
   yieldsUntil_ = {};
-  hasFetched_ = isFetching_ = false;
+  hasFetched_ = false;
+  isFetching_ = false;
   awaitedChunk_.reset();
   leaderHighWatermark_ = 0;
   epochStart_ = -1;
@@ -123,7 +130,7 @@ void QuorumCore::becomeUnattached(std::int32_t epoch, TimePoint now) {
   ElectionState state = state_;
   if (epoch != state.leaderEpoch) state = {.leaderEpoch = epoch, .voters = state_.voters};
   transitionTo(Role::Unattached, state);
-  waitForElection(now + options_.electionTimeout + randomUpTo(options_.electionTimeout), now);
+  waitForElection(electionDeadline(now), now);
 }
 
 /// Observers look for the leader instead of starting an election.
@@ -135,7 +142,7 @@ void QuorumCore::waitForElection(TimePoint until, TimePoint now) {
 void QuorumCore::becomeProspective(TimePoint now) {
   transitionTo(Role::Prospective, state_);
   if (isVoter()) granted_.insert(options_.self.id);
-  deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
+  deadline_ = electionDeadline(now);
   requestVotes(now);
 }
 
@@ -146,11 +153,12 @@ void QuorumCore::becomeCandidate(TimePoint now) {
   }
   transitionTo(Role::Candidate, {.leaderEpoch = epoch() + 1, .voted = options_.self, .voters = state_.voters});
   if (isVoter()) granted_.insert(options_.self.id);
-  deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
+  deadline_ = electionDeadline(now);
   requestVotes(now);
 }
 
 void QuorumCore::becomeLeader(TimePoint now) {
+  KLAMM_CHECK(state_.voted.id == options_.self.id);
   const std::vector<std::int32_t> granted(granted_.begin(), granted_.end());
   ElectionState state = state_;
   state.leaderId = options_.self.id;
@@ -182,7 +190,7 @@ void QuorumCore::becomeResigned(TimePoint now) {
   for (const Voter& voter : log_.voters()) {
     if (voter.id != options_.self.id) actions_.emplace_back(Send{voter.id, request});
   }
-  waitForElection(now + options_.electionTimeout + randomUpTo(options_.electionTimeout), now);
+  waitForElection(electionDeadline(now), now);
 }
 
 // --- events ----------------------------------------------------------------------------------------------------------
@@ -207,51 +215,52 @@ void QuorumCore::tick(TimePoint now) {
   switch (role_) {
     case Role::Unattached:
     case Role::Resigned:
-      if (now >= deadline_ && isElectable()) {
+      if (now >= deadline_ && isElectable())
         becomeProspective(now);
-        return;
-      }
-      if (now >= retryAt_ && !isElectable()) searchForLeader(now);
+      else if (now >= retryAt_ && !isElectable())
+        searchForLeader(now);
       return;
     case Role::Prospective:
-      if (now >= deadline_) {
-        if (options_.bootstrapServers > 0) discoverLeader();  // the voters that it knows may have been replaced
-        // Other nodes may still be in contact with the leader.
-        if (state_.leaderId != -1 && state_.leaderId != options_.self.id) {
-          becomeFollower({state_.leaderId, epoch()}, now);
-          return;
-        }
-        becomeProspective(now);
-        return;
-      }
-      if (now >= retryAt_) requestVotes(now);
+      if (now >= deadline_)
+        onProspectiveTimeout(now);
+      else if (now >= retryAt_)
+        requestVotes(now);
       return;
     case Role::Candidate:
-      if (now >= deadline_) {
+      if (now >= deadline_)
         becomeProspective(now);
-        return;
-      }
-      if (now >= retryAt_) requestVotes(now);
+      else if (now >= retryAt_)
+        requestVotes(now);
       return;
     case Role::Leader:
-      if (!isElectable()) {
+      if (!isElectable() || !hasMajorityOfFetches(now))
         becomeResigned(now);
-        return;
-      }
-      if (!hasMajorityOfFetches(now)) {
-        becomeResigned(now);
-        return;
-      }
-      if (now >= retryAt_) announce(now);
+      else if (now >= retryAt_)
+        announce(now);
       return;
     case Role::Follower:
-      if (now >= deadline_) {
-        isElectable() ? becomeProspective(now) : becomeUnattached(epoch(), now);
-        return;
-      }
-      if (now >= retryAt_) fetch();
+      if (now >= deadline_)
+        onFetchTimeout(now);
+      else if (now >= retryAt_)
+        fetch();
       return;
   }
+}
+
+void QuorumCore::onProspectiveTimeout(TimePoint now) {
+  if (options_.bootstrapServers > 0) discoverLeader();  // the voters that it knows may have been replaced
+  // Other nodes may still be in contact with the leader.
+  if (state_.leaderId != -1 && state_.leaderId != options_.self.id)
+    becomeFollower({state_.leaderId, epoch()}, now);
+  else
+    becomeProspective(now);
+}
+
+void QuorumCore::onFetchTimeout(TimePoint now) {
+  if (isElectable())
+    becomeProspective(now);
+  else
+    becomeUnattached(epoch(), now);
 }
 
 void QuorumCore::resign(TimePoint now) {
@@ -300,9 +309,9 @@ VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
   if (request.end.offset < 0 || request.end.epoch < 0 || request.end.epoch > request.epoch)
     return rejected(ErrorCode::InvalidRequest);
   // The address may now belong to a different node or disk than the intended voter.
-  if (!ReplicaKey{request.voterId < 0 ? options_.self.id : request.voterId, request.voterDirectory}.matches(
-          options_.self))
-    return rejected(ErrorCode::InvalidVoterKey);
+  const ReplicaKey intended{.id = request.voterId < 0 ? options_.self.id : request.voterId,
+                            .directory = request.voterDirectory};
+  if (!intended.matches(options_.self)) return rejected(ErrorCode::InvalidVoterKey);
   if (request.epoch > epoch()) becomeUnattached(request.epoch, now);
   if (!mayGrant(request)) {
     // Our log is newer than the candidate's, so start our own election soon.
@@ -318,7 +327,7 @@ VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
     ElectionState state = state_;
     state.voted = request.candidate;
     transitionTo(Role::Unattached, state);
-    waitForElection(now + options_.electionTimeout + randomUpTo(options_.electionTimeout), now);
+    waitForElection(electionDeadline(now), now);
   }
   return {.known = leadership(), .isGranted = true};
 }
@@ -327,15 +336,15 @@ void QuorumCore::requestVotes(TimePoint now) {
   const bool isPreVote = role_ == Role::Prospective;
   for (const Voter& voter : log_.voters()) {
     const bool hasResponded = granted_.contains(voter.id) || (!isPreVote && rejected_.contains(voter.id));
-    if (voter.id == options_.self.id || hasResponded || !awaited_.insert(voter.id).second) continue;
+    if (voter.id == options_.self.id || hasResponded || awaited_.contains(voter.id)) continue;
+    awaited_.insert(voter.id);
     actions_.emplace_back(Send{voter.id, VoteRequest{.epoch = epoch(),
                                                      .candidate = options_.self,
                                                      .voterDirectory = voter.directory,
                                                      .end = log_.end(),
                                                      .isPreVote = isPreVote}});
   }
-  retryAt_ = now + backoff();
-  ++retries_;
+  scheduleRetry(now);
   countVotes(now);
 }
 
@@ -359,12 +368,17 @@ void QuorumCore::countVotes(TimePoint now) {
 
 void QuorumCore::onResponse(std::int32_t from, const VoteRequest& request, const VoteResponse& response,
                             TimePoint now) {
-  if (!response.isGranted && maybeTransition(response.known, now)) return;
+  if (!response.isGranted) {
+    if (maybeTransition(response.known, now)) return;
+  }
   const Role requestingRole = request.isPreVote ? Role::Prospective : Role::Candidate;
   if (role_ != requestingRole || request.epoch != epoch()) return;
   awaited_.erase(from);
   unreachable_.erase(from);
-  (response.isGranted ? granted_ : rejected_).insert(from);
+  if (response.isGranted)
+    granted_.insert(from);
+  else
+    rejected_.insert(from);
   countVotes(now);
 }
 
@@ -405,14 +419,18 @@ void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool is
     const Role requestingRole = vote->isPreVote ? Role::Prospective : Role::Candidate;
     if (role_ != requestingRole || vote->epoch != epoch()) return;
     awaited_.erase(from);
-    if (isRefused && !rejected_.contains(from) && unreachable_.insert(from).second) countVotes(now);
+    if (isRefused && !rejected_.contains(from) && !unreachable_.contains(from)) {
+      unreachable_.insert(from);
+      countVotes(now);
+    }
     return;
   }
   const auto* fetch = std::get_if<FetchRequest>(&request);
   const auto* chunk = std::get_if<SnapshotRequest>(&request);
-  const std::int32_t sentIn = fetch != nullptr ? fetch->epoch : chunk != nullptr ? chunk->epoch : -1;
-  if (role_ != Role::Follower || sentIn != epoch() || from != state_.leaderId) return;
-  if (chunk != nullptr ? *chunk != awaitedChunk_ : !isFetching_) return;
+  const bool isAwaitedFetch = fetch != nullptr && fetch->epoch == epoch() && isFetching_;
+  const bool isAwaitedChunk = chunk != nullptr && chunk->epoch == epoch() && *chunk == awaitedChunk_;
+  if (role_ != Role::Follower || from != state_.leaderId) return;
+  if (!isAwaitedFetch && !isAwaitedChunk) return;
   isFetching_ = false;
   awaitedChunk_.reset();
   if (isRefused && isElectable()) {
@@ -420,8 +438,7 @@ void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool is
     return;
   }
   if (isRefused) becomeUnattached(epoch(), now);
-  retryAt_ = now + backoff();
-  ++retries_;
+  scheduleRetry(now);
 }
 
 // --- leader ----------------------------------------------------------------------------------------------------------
@@ -511,7 +528,8 @@ FetchResponse QuorumCore::onFetch(const FetchRequest& request, TimePoint now) {
 SnapshotResponse QuorumCore::onSnapshotRequest(const SnapshotRequest& request, TimePoint now) {
   const SnapshotResponse response{
       .error = checkLeadership(request.epoch), .known = leadership(), .position = request.position};
-  ReplicaProgress* replica = response.error == ErrorCode::None ? track(request.replica, now) : nullptr;
+  if (response.error != ErrorCode::None) return response;
+  ReplicaProgress* replica = track(request.replica, now);
   if (replica == nullptr) return response;
   replica->lastFetch = now;
   replica->endAtLastFetch = log_.end().offset;
@@ -561,6 +579,7 @@ void QuorumCore::commitUpTo(std::int64_t offset) {
 // --- follower --------------------------------------------------------------------------------------------------------
 
 void QuorumCore::fetch() {
+  KLAMM_CHECK(role_ == Role::Follower);
   retryAt_ = kNever;
   if (awaitedChunk_) return;
   // A fetch confirms that all earlier records are durable, so wait for the sync.
@@ -573,8 +592,7 @@ void QuorumCore::fetch() {
 
 /// Fetches from a voter to find the leader. Used by replicas that receive no announcements.
 void QuorumCore::searchForLeader(TimePoint now) {
-  retryAt_ = now + backoff();
-  ++retries_;
+  scheduleRetry(now);
   discoverLeader();
 }
 
@@ -585,9 +603,9 @@ void QuorumCore::discoverLeader() {
   for (std::size_t i = 1; i <= options_.bootstrapServers; ++i) peers.push_back(-static_cast<std::int32_t>(i));
   // The peer may be the leader, which would take this fetch as confirmation that our log is durable.
   if (peers.empty() || log_.durableEnd() != log_.end().offset) return;
+  const std::int32_t peer = peers[random_.below(peers.size())];
   actions_.emplace_back(
-      Send{peers[random_.below(peers.size())],
-           FetchRequest{.replica = fetchKey(), .epoch = epoch(), .end = log_.end(), .highWatermark = -1}});
+      Send{peer, FetchRequest{.replica = fetchKey(), .epoch = epoch(), .end = log_.end(), .highWatermark = -1}});
 }
 
 void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
@@ -595,12 +613,15 @@ void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, Fetc
   if (role_ != Role::Follower || request.epoch != epoch() || from != state_.leaderId || !isFetching_) return;
   isFetching_ = false;
   if (response.error != ErrorCode::None || request.end != log_.end()) {
-    retryAt_ = now + backoff();
-    ++retries_;
+    scheduleRetry(now);
     return;
   }
   retries_ = 0;
-  if (!std::exchange(hasFetched_, true)) firstFetchedAt_ = lastFetchedAt_ = now;
+  if (!hasFetched_) {
+    hasFetched_ = true;
+    firstFetchedAt_ = now;
+    lastFetchedAt_ = now;
+  }
   const TimePoint sentAfter = std::exchange(lastFetchedAt_, now);  // the response itself may have been delayed
   deadline_ = now + options_.fetchTimeout;
   if (response.snapshot) {
@@ -677,8 +698,7 @@ bool QuorumCore::onResponse(std::int32_t from, const SnapshotRequest& request, c
 
 void QuorumCore::onRecordsRejected(TimePoint now) {
   if (role_ != Role::Follower) return;
-  retryAt_ = now + backoff();
-  ++retries_;
+  scheduleRetry(now);
 }
 
 void QuorumCore::onLogChanged(TimePoint) {

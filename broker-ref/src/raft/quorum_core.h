@@ -38,7 +38,7 @@ class QuorumLog {
   [[nodiscard]] const std::vector<Voter>& voters() const { return voterHistory().latest().voters; }
 };
 
-// --- actions, to be performed in order ----- -------------------------------------------------------------------------
+// --- actions, to be performed in order -------------------------------------------------------------------------------
 /// Writes the state to disk. No later action or event may run until that completes.
 struct Persist {
   ElectionState state = {};
@@ -202,6 +202,12 @@ class QuorumCore {
   void becomeLeader(TimePoint now);
   void becomeFollower(const Leadership& leadership, TimePoint now);
   void becomeResigned(TimePoint now);
+  /// Returns a random time between one and two election timeouts after `now`.
+  [[nodiscard]] TimePoint electionDeadline(TimePoint now);
+  /// Sets retryAt_, with a delay that grows with each attempt.
+  void scheduleRetry(TimePoint now);
+  void onProspectiveTimeout(TimePoint now);
+  void onFetchTimeout(TimePoint now);
   void waitForElection(TimePoint until, TimePoint now);
   void transitionTo(Role role, const ElectionState& state);
 
@@ -215,7 +221,6 @@ class QuorumCore {
   [[nodiscard]] bool mayGrant(const VoteRequest& request) const;
   void requestVotes(TimePoint now);
   void countVotes(TimePoint now);
-  [[nodiscard]] Duration backoff() const;
   [[nodiscard]] bool isMajority(std::size_t count) const;
   [[nodiscard]] Duration randomUpTo(Duration limit) {
     return Duration(static_cast<Duration::rep>(random_.below(static_cast<std::uint64_t>(limit.count()) + 1)));

@@ -16,12 +16,10 @@ auto& addPartition(Message& message) {
 /// Returns the metadata partition if it is the message's only partition, and null otherwise.
 template <class Message>
 auto* onlyPartition(const Message& message) {
-  using Partition = typename std::remove_cvref_t<decltype(message.topics)>::value_type;
-  using Found = typename std::remove_cvref_t<decltype(std::declval<Partition>().partitions)>::value_type;
   const bool isOnlyMetadata = message.topics.size() == 1 && message.topics[0].topicName == kMetadataTopic &&
                               message.topics[0].partitions.size() == 1 &&
                               message.topics[0].partitions[0].partitionIndex == 0;
-  return isOnlyMetadata ? &message.topics[0].partitions[0] : static_cast<const Found*>(nullptr);
+  return isOnlyMetadata ? &message.topics[0].partitions[0] : nullptr;
 }
 
 template <class Partition>
@@ -80,7 +78,7 @@ protocol::EndQuorumEpochRequest toWire(const EndEpochRequest& request, const std
   auto& partition = addPartition(wire);
   setLeadership(partition, request.leadership);
   partition.preferredSuccessors = request.successors;
-  for (const std::int32_t id : request.successors) partition.preferredCandidates.emplace_back().candidateId = id;
+  for (const std::int32_t id : request.successors) partition.preferredCandidates.push_back({.candidateId = id});
   return wire;
 }
 

@@ -6,15 +6,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker::raft {
 namespace {
-
-template <class... F>
-struct Overloaded : F... {
-  using F::operator()...;
-};
-template <class... F>
-Overloaded(F...) -> Overloaded<F...>;
 
 /// Returns the voters to store in quorum-state, or none if the log holds them.
 [[nodiscard]] std::vector<std::int32_t> staticVoters(const MetadataLog& log) {
@@ -150,10 +145,12 @@ bool RaftDriver::takeStep() {
   if (!steps_.empty()) {
     Step step = std::move(steps_.front());
     steps_.pop_front();
-    std::visit(
-        Overloaded{[this](Action& action) { std::visit([this](auto& alternative) { perform(alternative); }, action); },
-                   [](Event& event) { event(); }},
-        step);
+    if (const auto* action = std::get_if<Action>(&step)) {
+      std::visit([this](const auto& alternative) { perform(alternative); }, *action);
+    } else {
+      const Event& event = std::get<Event>(step);
+      event();
+    }
     return true;
   }
   if (!events_.empty()) {
@@ -181,6 +178,8 @@ void RaftDriver::perform(const AppendLeaderChange& change) {
 }
 
 void RaftDriver::perform(const AppendFetched& fetched) {
+  KLAMM_CHECK(!core_.isLeader());
+  KLAMM_CHECK(!isWaitingForDisk_);  // a truncation must be durable before new records follow it
   if (const Status done = log_.appendFetched(fetched.records, fetched.epoch); !done) {
     if (done.error().code() != ErrorCode::CorruptMessage) {
       fail(done.error());
@@ -195,6 +194,7 @@ void RaftDriver::perform(const AppendFetched& fetched) {
 }
 
 void RaftDriver::perform(const Truncate& truncation) {
+  KLAMM_CHECK(truncation.offset >= core_.highWatermark());
   if (const Status done = log_.truncateTo(truncation.offset); !done) {
     fail(done.error());
     return;
@@ -277,48 +277,44 @@ void RaftDriver::perform(const Send& action) {
   options_.network->send(
       action.to, action.request,
       lifetime_.guard([this, to = action.to, request = action.request](QuorumNetwork::Outcome outcome) {
-        receive(to, request, std::move(outcome));
+        handle(
+            [this, to, request, outcome = std::move(outcome)]() mutable { receive(to, request, std::move(outcome)); });
       }));
 }
 
 void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome) {
-  handle([this, from, request, outcome = std::move(outcome)]() mutable {
-    const TimePoint now = options_.loop->now();
-    std::visit(Overloaded{[&](const QuorumNetwork::NoResponse& noResponse) {
-                            core_.onNoResponse(from, request, noResponse.isRefused, now);
-                          },
-                          [&](const VoteResponse& response) {
-                            if (const auto* sent = std::get_if<VoteRequest>(&request))
-                              core_.onResponse(from, *sent, response, now);
-                          },
-                          [&](const EpochResponse& response) { core_.onResponse(from, response, now); },
-                          [&](FetchResponse& response) {
-                            if (const auto* sent = std::get_if<FetchRequest>(&request))
-                              core_.onResponse(from, *sent, std::move(response), now);
-                          },
-                          [&](const SnapshotResponse& response) {
-                            if (const auto* sent = std::get_if<SnapshotRequest>(&request))
-                              onSnapshotResponse(from, *sent, response);
-                          }},
-               outcome);
-  });
+  const TimePoint now = options_.loop->now();
+  if (const auto* none = std::get_if<QuorumNetwork::NoResponse>(&outcome)) {
+    core_.onNoResponse(from, request, none->isRefused, now);
+  } else if (const auto* vote = std::get_if<VoteResponse>(&outcome)) {
+    if (const auto* sent = std::get_if<VoteRequest>(&request)) core_.onResponse(from, *sent, *vote, now);
+  } else if (const auto* epoch = std::get_if<EpochResponse>(&outcome)) {
+    core_.onResponse(from, *epoch, now);
+  } else if (auto* fetch = std::get_if<FetchResponse>(&outcome)) {
+    if (const auto* sent = std::get_if<FetchRequest>(&request)) core_.onResponse(from, *sent, std::move(*fetch), now);
+  } else if (const auto* snapshot = std::get_if<SnapshotResponse>(&outcome)) {
+    if (const auto* sent = std::get_if<SnapshotRequest>(&request)) onSnapshotResponse(from, *sent, *snapshot);
+  }
 }
 
 void RaftDriver::serve(const VoteRequest& request, Done<VoteResponse> done) {
   handle([this, request, done = std::move(done)] {
-    steps_.emplace_back([done, response = core_.onVote(request, options_.loop->now())] { done(response); });
+    const auto response = core_.onVote(request, options_.loop->now());
+    steps_.emplace_back([done, response] { done(response); });
   });
 }
 
 void RaftDriver::serve(const BeginEpochRequest& request, Done<EpochResponse> done) {
   handle([this, request, done = std::move(done)] {
-    steps_.emplace_back([done, response = core_.onBeginEpoch(request, options_.loop->now())] { done(response); });
+    const auto response = core_.onBeginEpoch(request, options_.loop->now());
+    steps_.emplace_back([done, response] { done(response); });
   });
 }
 
 void RaftDriver::serve(const EndEpochRequest& request, Done<EpochResponse> done) {
   handle([this, request, done = std::move(done)] {
-    steps_.emplace_back([done, response = core_.onEndEpoch(request, options_.loop->now())] { done(response); });
+    const auto response = core_.onEndEpoch(request, options_.loop->now());
+    steps_.emplace_back([done, response] { done(response); });
   });
 }
 

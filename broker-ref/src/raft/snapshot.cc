@@ -90,18 +90,18 @@ Result<std::string> encodeSnapshot(const Snapshot& snapshot, std::int64_t nowMil
   header.lastContainedLogTimestamp = nowMillis;
   KLAMM_TRY(appendControl(head, nowMillis, ControlRecordType::SnapshotHeader, header));
   KLAMM_TRY(snapshot.voters.appendTo(head, nowMillis));
-  KLAMM_TRY(file.add(head, true));
+  KLAMM_TRY(file.add(head, /*isControl=*/true));
   for (auto value = snapshot.records.begin(); value != snapshot.records.end();) {
     BatchBuilder batch;
     for (std::size_t bytes = 0; value != snapshot.records.end() && bytes < kBatchBytes; ++value) {
       (void)batch.append(nowMillis, std::nullopt, value->view());
       bytes += value->size();
     }
-    KLAMM_TRY(file.add(batch, false));
+    KLAMM_TRY(file.add(batch, /*isControl=*/false));
   }
   BatchBuilder foot;
   KLAMM_TRY(appendControl(foot, nowMillis, ControlRecordType::SnapshotFooter, protocol::SnapshotFooterRecord()));
-  KLAMM_TRY(file.add(foot, true));
+  KLAMM_TRY(file.add(foot, /*isControl=*/true));
   return std::move(file.text);
 }
 

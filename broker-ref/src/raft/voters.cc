@@ -80,7 +80,8 @@ Status VoterSet::appendTo(record::BatchBuilder& batch, std::int64_t nowMillis) c
 }
 
 const VoterSet& VoterHistory::before(std::int64_t end) const noexcept {
-  return *std::find_if(sets_.rbegin(), sets_.rend() - 1, [end](const VoterSet& set) { return set.offset < end; });
+  const auto oldest = sets_.rend() - 1;  // the result if no later set matches
+  return *std::find_if(sets_.rbegin(), oldest, [end](const VoterSet& set) { return set.offset < end; });
 }
 
 Status VoterHistory::replay(const record::RecordBatchView& batch) {
