@@ -39,12 +39,14 @@ std::string asOneLine(std::string_view text) {
       continue;
     }
     const auto byte = static_cast<unsigned char>(line[i]);
-    if (byte == '\n')
+    if (byte == '\n') {
       out += "\\n";
-    else if (byte == 0xC2)
-      out += fmt::format("\\u00{:02x}", static_cast<unsigned char>(line[++i]));
-    else
+    } else if (byte == 0xC2) {
+      ++i;
+      out += fmt::format("\\u00{:02x}", static_cast<unsigned char>(line[i]));
+    } else {
       out += fmt::format("\\x{:02x}", byte);
+    }
   }
   return out;
 }
@@ -55,7 +57,7 @@ struct AsyncLog::State {
 
   void run() {
     for (;;) {
-      std::deque<Line> taken;
+      Line taken;
       std::uint64_t omittedBefore = 0;
       {
         const MutexLock lock(mutex);
@@ -64,15 +66,15 @@ struct AsyncLog::State {
         changed.wait(mutex, [this]() KLAMM_REQUIRES(mutex) { return stopping || !lines.empty(); });
         if (lines.empty()) break;
         // Take one line at a time, so that an overflow always drops the oldest line that the sink has not seen.
-        taken.push_back(std::move(lines.front()));
+        taken = std::move(lines.front());
         lines.pop_front();
-        bytes -= taken.front().text.size();
+        bytes -= taken.text.size();
         omittedBefore = std::exchange(omitted, 0);
         working = true;
       }
       if (omittedBefore != 0)
         sink(LogLevel::Warn, fmt::format("{} log lines were dropped: the log output is too slow", omittedBefore));
-      sink(taken.front().level, taken.front().text);
+      sink(taken.level, taken.text);
     }
     const MutexLock lock(mutex);
     ended = true;

@@ -197,8 +197,8 @@ void Broker::Components::closeServers() {
   if (hook) hook->close();
   node->close();
   const TimePoint deadline = loop->now() + kCloseConnections;
-  for (const auto& one : {server.get(), controllerServer.get()})
-    if (one != nullptr) one->close(deadline);
+  if (server) server->close(deadline);
+  if (controllerServer) controllerServer->close(deadline);
   stopWhenDrained(deadline);
 }
 
@@ -349,7 +349,8 @@ void Broker::endLoop() {
 bool Broker::pause(Duration limit) {
   {
     const MutexLock lock(mutex_);
-    if (std::exchange(isPaused_, true) || !thread_.joinable()) return hasPaused_;
+    const bool wasPaused = std::exchange(isPaused_, true);
+    if (wasPaused || !thread_.joinable()) return hasPaused_;
   }
   const bool isRunning = components_->loop->post([this] {
     const MutexLock lock(mutex_);

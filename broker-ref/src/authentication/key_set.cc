@@ -72,7 +72,16 @@ std::string_view familyOf(std::string_view algorithm) {
   for (const std::string_view name : {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}) {
     if (algorithm == name) return "RSA";
   }
-  return algorithm == "ES256" ? "P-256" : algorithm == "ES384" ? "P-384" : algorithm == "ES512" ? "P-521" : "";
+  if (algorithm == "ES256") return "P-256";
+  if (algorithm == "ES384") return "P-384";
+  if (algorithm == "ES512") return "P-521";
+  return "";
+}
+
+std::size_t ecdsaSignatureBytes(std::string_view curve) {
+  if (curve == "P-256") return 64;
+  if (curve == "P-384") return 96;
+  return 132;
 }
 
 /// Returns only the public numbers of a key that may sign tokens, or null.
@@ -117,8 +126,7 @@ KeySet::Verdict KeySet::verify(const security::SignedJwt& token) const {
   const std::string_view family = familyOf(algorithm);
   if (family.empty()) return Verdict::UnsupportedAlgorithm;
   // cjose halves an ECDSA signature of any size, so it would accept one with extra bytes.
-  const std::size_t ecdsaBytes = family == "P-256" ? 64 : family == "P-384" ? 96 : 132;
-  if (family != "RSA" && token.signatureBytes != ecdsaBytes) return Verdict::WrongSignature;
+  if (family != "RSA" && token.signatureBytes != ecdsaSignatureBytes(family)) return Verdict::WrongSignature;
   Verdict verdict = Verdict::UnknownKey;
   for (const Key& key : keys_) {
     if (key.family != family || (!keyId.empty() && key.id != keyId)) continue;

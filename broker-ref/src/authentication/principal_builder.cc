@@ -67,9 +67,13 @@ using RulePointer = std::shared_ptr<const MappingRule>;
   const auto noGroup = fail(ErrorCode::InvalidConfig, fmt::format("{} refers to a group that its pattern lacks", text));
   Template result;
   for (std::size_t at = 0; at < text.size();) {
-    const char c = text[at++];
-    if (c != '$') {
-      result.pieces.back().text += c == '\\' && at < text.size() ? text[at++] : c;
+    const char c = text[at];
+    ++at;
+    if (c == '\\' && at < text.size()) {
+      result.pieces.back().text += text[at];
+      ++at;
+    } else if (c != '$') {
+      result.pieces.back().text += c;
     } else if (const std::size_t end = text.find('}', at); text.substr(at).starts_with('{') && end != text.npos) {
       const auto named = pattern.NamedCapturingGroups().find(std::string(text.substr(at + 1, end - at - 1)));
       if (named == pattern.NamedCapturingGroups().end()) return noGroup;
@@ -94,7 +98,9 @@ using RulePointer = std::shared_ptr<const MappingRule>;
 [[nodiscard]] Result<Template> parseFormat(std::string_view text, std::size_t components) {
   Template result;
   for (std::size_t at = 0; at < text.size();) {
-    if (const char c = text[at++]; c != '$') {
+    const char c = text[at];
+    ++at;
+    if (c != '$') {
       result.pieces.back().text += c;
       continue;
     }
@@ -113,8 +119,10 @@ using RulePointer = std::shared_ptr<const MappingRule>;
   std::vector<re2::StringPiece> groups(static_cast<std::size_t>(rule.from->NumberOfCapturingGroups()) + 1);
   std::string result;
   std::size_t copied = 0;
-  for (std::size_t at = 0; at <= text.size() && rule.from->Match(pieceOf(text), at, text.size(), RE2::UNANCHORED,
-                                                                 groups.data(), static_cast<int>(groups.size()));) {
+  for (std::size_t at = 0; at <= text.size();) {
+    const bool isFound = rule.from->Match(pieceOf(text), at, text.size(), RE2::UNANCHORED, groups.data(),
+                                          static_cast<int>(groups.size()));
+    if (!isFound) break;
     const auto begin = static_cast<std::size_t>(groups[0].data() - text.data());
     result.append(text.substr(copied, begin - copied)).append(rule.to.filled(groups));
     copied = begin + groups[0].size();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/peer_text.h"
 #include "base/time_limit.h"
 #include "base/utf8.h"
@@ -63,7 +64,7 @@ auto SaslServerAuthenticator::onFrame(const Buffer& frame, TimePoint now, const 
 auto SaslServerAuthenticator::refuse(Error failure, BufferChain response) -> Verdict {
   kStates.move(state_, State::Failed);
   login_.reset();
-  return {true, std::move(response), std::move(failure)};
+  return {.isHandled = true, .response = std::move(response), .failure = std::move(failure)};
 }
 
 template <class Response>
@@ -71,7 +72,8 @@ auto SaslServerAuthenticator::respond(const protocol::RequestFrame& request, con
     -> Verdict {
   auto frame = protocol::encodeResponse(response, request.version(), request.header.correlationId);
   if (!frame) return refuse(frame.error());
-  return failure ? refuse(std::move(failure), *std::move(frame)) : Verdict{true, *std::move(frame)};
+  if (failure) return refuse(std::move(failure), *std::move(frame));
+  return {.isHandled = true, .response = *std::move(frame)};
 }
 
 auto SaslServerAuthenticator::beforeHandshake(const Buffer& frame) -> Verdict {
@@ -87,6 +89,7 @@ auto SaslServerAuthenticator::beforeHandshake(const Buffer& frame) -> Verdict {
 
 /// A handshake that is let through gets IllegalSaslState from its handler.
 auto SaslServerAuthenticator::duringSession(const Buffer& frame, TimePoint now) -> Verdict {
+  KLAMM_CHECK(user_.has_value());
   if (sessionEnd_ == TimePoint::max()) return {};
   if (isRequestFor(ApiKey::SaslHandshake, frame) && now >= nextRenewal_) {
     nextRenewal_ = now + kMinRenewalInterval;
@@ -150,11 +153,12 @@ auto SaslServerAuthenticator::exchangeBare(const Buffer& frame, const Clock& clo
   if (isLoggedIn() && mechanism_->name == "GSSAPI") return {.isHandled = true};
   std::string bytes(sizeof(std::int32_t), '\0');
   storeBigEndian(reinterpret_cast<std::byte*>(bytes.data()), static_cast<std::int32_t>(challenge->size()));
-  return {true, Buffer::copyOf(bytes + *challenge)};
+  return {.isHandled = true, .response = Buffer::copyOf(bytes + *challenge)};
 }
 
 /// Passes a message to the mechanism, and starts the session if the login is complete.
 Result<std::string> SaslServerAuthenticator::evaluate(std::string_view message, const Clock& clock) {
+  KLAMM_CHECK(state_ == State::Exchanging && mechanism_ != nullptr);
   if (pendingFailure_) return fail(pendingFailure_);
   KLAMM_TRY_ASSIGN(security::SaslServer::Step step, login_->evaluate(message));
   if (!step.identity) return std::move(step.challenge);

@@ -41,8 +41,9 @@ constexpr std::string_view kAllowEveryone = "allow.everyone.if.no.acl.found";
   for (const Listener& listener : listeners) known.push_back(listener.name);
   std::vector<std::string> early;
   for (const std::string& name : config.list("early.start.listeners")) {
-    const auto found = std::find_if(known.begin(), known.end(),
-                                    [&](const std::string& one) { return lowerCase(one) == lowerCase(name); });
+    const auto found = std::find_if(known.begin(), known.end(), [&](const std::string& listener) {
+      return lowerCase(listener) == lowerCase(name);
+    });
     if (found == known.end())
       return invalidValue(config.text("early.start.listeners"), "early.start.listeners",
                           fmt::format("no listener has the name {}", name));

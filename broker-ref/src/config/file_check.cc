@@ -21,8 +21,8 @@ using Listeners = std::vector<Listener>;
 using Warnings = std::vector<std::string>;
 
 [[nodiscard]] const Listener* findListener(const Listeners& listeners, std::string_view name) {
-  const auto found =
-      std::find_if(listeners.begin(), listeners.end(), [name](const Listener& one) { return one.name == name; });
+  const auto found = std::find_if(listeners.begin(), listeners.end(),
+                                  [name](const Listener& listener) { return listener.name == name; });
   return found == listeners.end() ? nullptr : &*found;
 }
 

@@ -184,7 +184,8 @@ std::string interBrokerListenerOf(const BrokerConfig& config) {
   const std::string byProtocol(config.text("security.inter.broker.protocol"));
   const auto own = brokerListenersOf(config);
   if (config.isSet("security.inter.broker.protocol") || !own) return byProtocol;
-  const bool isOwn = std::any_of(own->begin(), own->end(), [&](const Listener& one) { return one.name == byProtocol; });
+  const bool isOwn =
+      std::any_of(own->begin(), own->end(), [&](const Listener& listener) { return listener.name == byProtocol; });
   return isOwn ? byProtocol : own->front().name;
 }
 

@@ -116,7 +116,8 @@ namespace {
 }
 
 [[nodiscard]] authentication::LocalSecurity securityOf(const EmbeddedOptions& options) {
-  auto security = authentication::LocalSecurity::make({options.users, options.acls, options.tls});
+  auto security =
+      authentication::LocalSecurity::make({.users = options.users, .acls = options.acls, .tls = options.tls});
   if (!security) throwError(security.error());
   if (!security->isPlaintext() && options.config.contains("listeners"))
     throwError(Error(ErrorCode::InvalidConfig, "users and tls choose the listeners, so listeners cannot be set too"));
@@ -264,12 +265,13 @@ Status Embedded::State::bind(Node& node) {
   if (!std::exchange(hasWarned, true))
     for (const std::string& warning : warnings) log.warn("{}", warning);
   const bool isKept = !temporary || options.config.contains("log.dirs") || options.config.contains("metadata.log.dir");
-  auto bound = Broker::bind({.config = *config,
-                             .log = log,
-                             .logRequests = options.logRequests,
-                             .durable = isKept,
-                             .clusterId = clusterId,
-                             .faults = {&*faultTable, static_cast<Slot>(node.id), journal.get()}});
+  auto bound = Broker::bind(
+      {.config = *config,
+       .log = log,
+       .logRequests = options.logRequests,
+       .durable = isKept,
+       .clusterId = clusterId,
+       .faults = {.faultTable = &*faultTable, .slot = static_cast<Slot>(node.id), .journal = journal.get()}});
   if (!bound) return fail(bound.error());
   KLAMM_TRY(storeUsers(*config, isKept));
   node.broker = *std::move(bound);
@@ -293,7 +295,7 @@ void Embedded::State::run() {
     }
     waitUntilLive(started);
   } catch (...) {  // start either all nodes or none
-    for (Node* one : started) one->broker.reset();
+    for (Node* node : started) node->broker.reset();
     throw;
   }
   flushLines();
@@ -392,7 +394,8 @@ std::string Embedded::bootstrapServers() const {
 }
 std::map<std::string, std::string> Embedded::clientProperties(const std::string& user) const {
   const auto& users = state_->options.users;
-  const std::string defaultUser = users.empty() ? "" : users.contains("admin") ? "admin" : users.begin()->first;
+  std::string defaultUser;
+  if (!users.empty()) defaultUser = users.contains("admin") ? "admin" : users.begin()->first;
   auto settings = state_->security.clientSettings(user.empty() ? defaultUser : user);
   if (!settings) throwError(Error(ErrorCode::IllegalArgument, settings.error().context()));
   settings->emplace("bootstrap.servers", bootstrapServers());

@@ -49,12 +49,14 @@ class KitCall {
 
   /// Returns the high watermarks of a topic, waiting until it exists.
   [[nodiscard]] std::map<TopicPartition, std::int64_t> endOffsets(const std::string& topic) const {
-    for (Reader consumer = reader(true);; std::this_thread::sleep_for(kRetryInterval)) {
+    Reader consumer = reader(/*uncommitted=*/true);
+    while (true) {
       TopicPartitions partitions;
       for (const PartitionInfo& info : consumer.partitionsFor(topic, left()))
         partitions.push_back({topic, info.partition});
       if (!partitions.empty()) return consumer.endOffsets(partitions, left());
       check(fmt::format("topic {} does not exist", topic));
+      std::this_thread::sleep_for(kRetryInterval);
     }
   }
 
@@ -122,7 +124,7 @@ void Embedded::createShareGroup(const std::string& group, const std::vector<std:
   for (const std::string& topic : topics) {
     for (const auto& end : call.endOffsets(topic)) partitions.push_back(end.first);
   }
-  const auto starts = call.reader(true).beginningOffsets(partitions, call.left());
+  const auto starts = call.reader(/*uncommitted=*/true).beginningOffsets(partitions, call.left());
   Admin(call.config()).alterShareGroupOffsets(group, starts, {.timeout = call.left()}).all.get();
 }
 
@@ -172,7 +174,8 @@ Values Embedded::values(const std::string& topic, const ReadOptions& options) co
 std::int64_t Embedded::awaitCommitted(const std::string& group, const std::string& topic, int partition,
                                       std::int64_t offset, Millis timeout) const {
   const KitCall call(clientConfig(), timeout);
-  for (Admin admin(call.config());; std::this_thread::sleep_for(kRetryInterval)) {
+  Admin admin(call.config());
+  while (true) {
     const OffsetMap offsets =
         admin.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()}).values.at(group).get();
     const auto found = offsets.find({topic, partition});
@@ -180,6 +183,7 @@ std::int64_t Embedded::awaitCommitted(const std::string& group, const std::strin
     call.check(fmt::format("group {} has committed {} for {}-{}, not {}", group,
                            found == offsets.end() ? "nothing" : std::to_string(found->second.offset), topic, partition,
                            offset));
+    std::this_thread::sleep_for(kRetryInterval);
   }
 }
 
@@ -190,7 +194,7 @@ void Embedded::awaitAcknowledged(const std::string& group, const std::string& to
   Reader reader = call.reader(/*uncommitted=*/!readsCommitted(admin, group, call));
   for (const auto& [partition, end] : ends) {
     if (end == 0) continue;
-    for (;; std::this_thread::sleep_for(kRetryInterval)) {
+    while (true) {
       const auto listed = admin.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()});
       ShareGroupOffsets offsets = listed.values.at(group).get();
       const SharePartitionOffsetInfo& at = offsets[partition];
@@ -200,6 +204,7 @@ void Embedded::awaitAcknowledged(const std::string& group, const std::string& to
       if (!hasRecordsFrom(reader, admin, partition, at.startOffset.value_or(0), call)) break;
       call.check(fmt::format("share group {} has {} in {}", group,
                              at.lag ? fmt::format("a lag of {}", *at.lag) : "no start offset", partition.toString()));
+      std::this_thread::sleep_for(kRetryInterval);
     }
   }
 }

@@ -218,7 +218,7 @@ Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoin
   std::size_t running = 0;
   bool isCut = false;
   for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
-    running += nodes.state(slot) == NodeState::Serving || nodes.state(slot) == NodeState::Starting ? 1 : 0;
+    if (nodes.state(slot) == NodeState::Serving || nodes.state(slot) == NodeState::Starting) ++running;
     isCut |= hasCutLink(faultTable, slot);
   }
   const bool canElect = !isCut && running > faultTable.nodes / 2;

@@ -111,20 +111,23 @@ template <class Field, class Value>
 
 [[nodiscard]] Status parseValue(std::string_view kind, std::string_view word, const FaultTable& faultTable,
                                 Command& command) {
-  if (kind == "NODE") return store(command.node, parseNode(word, faultTable, false));
-  if (kind == "FROM") return store(command.from, parseNode(word, faultTable, true));
+  if (kind == "NODE") return store(command.node, parseNode(word, faultTable, /*allowsClients=*/false));
+  if (kind == "FROM") return store(command.from, parseNode(word, faultTable, /*allowsClients=*/true));
   if (kind == "TO") {
-    KLAMM_TRY(store(command.to, parseNode(word, faultTable, true)));
+    KLAMM_TRY(store(command.to, parseNode(word, faultTable, /*allowsClients=*/true)));
     return command.to != command.from ? Status() : expected("a different node for the other end of the link", word);
   }
   if (kind == "TIME") return store(command.time, parseTime(word));
   if (kind == "DURATION") return store(command.duration, parseDuration(word));
   if (kind == "TOPIC") return store(command.topic, parseName(word));
   if (kind == "GROUP") return store(command.group, parseName(word));
-  if (kind == "SKIP" || kind == "NUMBER") return store(command.skip, parseNumber(word));
+  if (kind == "SKIP") return store(command.skip, parseNumber(word));
+  if (kind == "NUMBER") return store(command.after, parseNumber(word));
   if (kind == "PARTITION") return store(command.partition, parseNumber(word));
-  command.hasApi |= kind == "API";
-  if (kind == "API") return store(command.api, parseApi(word));
+  if (kind == "API") {
+    command.hasApi = true;
+    return store(command.api, parseApi(word));
+  }
   if (kind == "ERROR") return store(command.error, parseError(word));
   if (kind == "ID") return store(command.clientId, parseName(word));
   if (kind == "COUNT" && word == "all") return store(command.count, Result<std::uint32_t>(kUnlimited));

@@ -27,7 +27,8 @@ struct Command {
   bool hasApi = false;
   ErrorCode error = ErrorCode::None;
   std::uint32_t count = 1;
-  std::uint32_t skip = 0;  ///< also the number of a request in the journal
+  std::uint32_t skip = 0;
+  std::uint32_t after = 0;  ///< the number of a request in the journal
   std::string clientId = {};
   std::string group = {};
 };

@@ -63,7 +63,9 @@ class OutlineReader final : public protocol::ConstVisitor {
     if (value != nullptr && isName(field)) outline_.name = *value;
   }
   void array(const Field& field, const protocol::ConstArray* list) override {
-    if (!field.versions.contains(version_) || std::exchange(hasList_, true) || list == nullptr) return;
+    if (!field.versions.contains(version_) || hasList_) return;
+    hasList_ = true;
+    if (list == nullptr) return;
     for (std::size_t i = 0; i < list->size; ++i) {
       OutlineReader entry(version_);
       list->element(static_cast<const std::byte*>(list->first) + i * list->stride, entry);
@@ -130,7 +132,7 @@ class ErrorWriter final : public protocol::Visitor {
   }
   Presence structure(const Field& field, protocol::MutableStruct value, bool) override {
     if (!field.name.empty()) return Presence::Absent;
-    write(value, false);
+    write(value, /*prefersEntries=*/false);
     return Presence::Present;
   }
   void records(const Field&, std::optional<BufferChain>& value) override { value.emplace(); }

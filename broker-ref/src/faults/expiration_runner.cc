@@ -13,7 +13,9 @@
 namespace klamm::broker::faults {
 namespace {
 
-constexpr ErrorCode kNotYet = ErrorCode::RequestTimedOut;
+[[nodiscard]] tl::unexpected<Error> unfinished(std::string reason) {
+  return fail(ErrorCode::RequestTimedOut, std::move(reason));
+}
 
 [[nodiscard]] bool isLoadingShards(BrokerContext& broker) {
   const auto isLoading = [](const auto& hosted) {
@@ -48,11 +50,12 @@ std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image) {
 
 void ExpirationRunner::catchUp(BrokerContext& broker) {
   const std::size_t advances = faultTable_.advances.count;
-  if (std::erase_if(newlyLed_, [&](auto& one) { return !isNewLeader(broker.replicas.find(one)); }))
-    checkedAdvances_ = 0;
-  if (advances == 0 || (advances == checkedAdvances_ && broker.image->offset() == seenImage_) ||
-      isLoadingShards(broker))
-    return;
+  const auto hasCaughtUp = [&](const TopicPartition& name) { return !isNewLeader(broker.replicas.find(name)); };
+  const std::size_t caughtUp = std::erase_if(newlyLed_, hasCaughtUp);
+  if (caughtUp > 0) checkedAdvances_ = 0;
+  if (advances == 0) return;
+  if (advances == checkedAdvances_ && broker.image->offset() == seenImage_) return;
+  if (isLoadingShards(broker)) return;
   if (broker.ages.advancedSince(broker.clock.wallMillis()) > 0) return;  // the results would age too
   seenImage_ = broker.image->offset();
   if (advances != checkedAdvances_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
@@ -72,11 +75,11 @@ Status ExpirationRunner::checkLeaders(BrokerContext& broker) const {
       const auto* own = broker.replicas.find(name);
       const bool isNew =
           isNewLeader(own) && state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
-      if (isMoving || isNew) return fail(kNotYet, fmt::format("partition {} is changing its leader", name.toString()));
+      if (isMoving || isNew) return unfinished(fmt::format("partition {} is changing its leader", name.toString()));
       ++name.partition;
     }
   }
-  return isLoadingShards(broker) ? fail(kNotYet, "a coordinator is still loading") : Status();
+  return isLoadingShards(broker) ? unfinished("a coordinator is still loading") : Status();
 }
 
 bool ExpirationRunner::waitsForNode(const BrokerContext& broker, const TopicPartition& name) const {
@@ -103,7 +106,7 @@ Status ExpirationRunner::endTransactions(BrokerContext& broker) const {
     if (waitsForNode(broker, log)) continue;
     if (ending.value->startMillis <= faultTable_.advanceBegan &&
         std::ranges::all_of(ending.value->partitions, takesMarkers))
-      return fail(kNotYet, fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
+      return unfinished(fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
   }
   return {};
 }
@@ -123,7 +126,8 @@ void ExpirationRunner::startChecks(BrokerContext& broker) {
       dueOutcomes_.push_back({.partition = partition, .lastChange = partition->lastChange()});
   }
   dirtyEnds_.clear();
-  for (TopicPartition name; auto* partition = broker.replicas.after(name);) {
+  TopicPartition name;
+  while (auto* partition = broker.replicas.after(name)) {
     name = partition->topicPartition();
     log::PartitionLog& log = partition->log();
     if (isNewLeader(partition)) newlyLed_.insert(name);
@@ -136,17 +140,17 @@ void ExpirationRunner::startChecks(BrokerContext& broker) {
 
 Status ExpirationRunner::finishChecks(BrokerContext& broker) const {
   for (const auto& hosted : broker.groups.shards().hostedShards())
-    if (hosted.runtime->shard().isExpiring()) return fail(kNotYet, "committed offsets are still expiring");
+    if (hosted.runtime->shard().isExpiring()) return unfinished("committed offsets are still expiring");
   for (const auto& [name, end] : dirtyEnds_) {
     auto* partition = broker.replicas.find(name);
     if (partition != nullptr && partition->log().firstDirtyOffset() < end && broker.cleaner->hurry(*partition))
-      return fail(kNotYet, fmt::format("partition {} is still being compacted", name.toString()));
+      return unfinished(fmt::format("partition {} is still being compacted", name.toString()));
   }
   for (const DueOutcomes& due : dueOutcomes_) {
     const auto partition = due.partition.lock();
     const auto awaited = partition ? partition->awaitedPartition(due.lastChange) : std::nullopt;
     if (awaited && !waitsForNode(broker, *awaited))
-      return fail(kNotYet, fmt::format("a share group is still writing to {}", awaited->toString()));
+      return unfinished(fmt::format("a share group is still writing to {}", awaited->toString()));
   }
   return {};
 }

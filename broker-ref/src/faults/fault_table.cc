@@ -37,7 +37,10 @@ constexpr std::size_t kSharedBytes = sizeof(FaultTable) + sizeof(Journal);
 std::uint64_t nameHash(std::string_view name) { return name.empty() ? 0 : std::hash<std::string_view>()(name) | 1U; }
 
 FaultTable::FaultTable(const std::vector<std::int32_t>& nodeIds) {
-  for (const std::int32_t id : nodeIds) ids.at(++nodes) = id;
+  for (const std::int32_t id : nodeIds) {
+    ++nodes;
+    ids.at(nodes) = id;
+  }
 }
 
 std::optional<Slot> FaultTable::slotOf(std::int32_t nodeId) const {

@@ -42,7 +42,8 @@ struct DiskFault {
   std::atomic<bool> isFailing = false;
   std::atomic<Millis::rep> delayMs = 0;
   void heal() {
-    isFull = isFailing = false;
+    isFull = false;
+    isFailing = false;
     delayMs = 0;
   }
 };

@@ -53,10 +53,15 @@ Result<std::string> Injector::run(std::string_view scenario) {
     const std::int64_t time = systemClock().wallMillis();
     const Output output = (this->*kMethods[command.row])(command);
     if (!output) return fail(output.error().code(), command.place + output.error().context());
-    if (*output) printed += (*output)->index() == 0 ? fmt::format("{}\n", get<0>(**output)) : get<1>(**output);
+    if (*output) printed += **output;
     if (listener_ && !*output && kMethods[command.row] != &Injector::sleep) listener_(command.text, time);
   }
   return printed;
+}
+
+Injector::Output Injector::printNodeId(const Result<std::int32_t>& id) {
+  if (!id) return fail(id.error());
+  return fmt::format("{}\n", *id);
 }
 
 Injector::Output Injector::retry(Millis timeout, const std::function<Output()>& attempt) {
@@ -149,7 +154,8 @@ Injector::Output Injector::healLink(const Command& command) {
 Injector::Output Injector::dropConnections(const Command& command) {
   for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) {
     if (command.node != kAnySlot && command.node != slot) continue;
-    KLAMM_TRY(retry(command.time, [&] { return noOutput(tryDropConnections(faultTable_, nodes_, slot, command)); }));
+    const auto attempt = [&] { return noOutput(tryDropConnections(faultTable_, nodes_, slot, command)); };
+    KLAMM_TRY(retry(command.time, attempt));
   }
   return {};
 }
@@ -176,17 +182,17 @@ Injector::Output Injector::healDisk(const Command& command) {
 
 Injector::Output Injector::leader(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return Output(findLeader(faultTable_, nodes_, command, deadline)); });
+  return retry(command.time, [&] { return printNodeId(findLeader(faultTable_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::coordinator(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return Output(findCoordinator(faultTable_, nodes_, command, deadline)); });
+  return retry(command.time, [&] { return printNodeId(findCoordinator(faultTable_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::controller(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return Output(findController(faultTable_, nodes_, deadline)); });
+  return retry(command.time, [&] { return printNodeId(findController(faultTable_, nodes_, deadline)); });
 }
 
 Injector::Output Injector::moveLeader(const Command& command) {
@@ -203,20 +209,24 @@ Injector::Output Injector::expireMembers(const Command& command) {
 Injector::Output Injector::advance(const Command& command) {
   const TimePoint deadline = systemClock().now() + command.time;
   // With real waiting, the work that is due now would be done at the start, and its results would age too.
-  KLAMM_TRY(settle(command, deadline, command.duration > Millis(0)));
+  KLAMM_TRY(runDueWork(command, deadline, /*runsChecks=*/command.duration > Millis(0)));
   if (command.duration == Millis(0)) return {};
   // The jump must be on the fault table before any later timestamp exists, or that record would keep an old segment
   // alive.
-  if (const MutexLock lock(mutex_); !faultTable_.advances.add(systemClock().wallMillis() + 1, command.duration.count()))
-    return fail(ErrorCode::IllegalState,
-                fmt::format("time can advance only {} times", faultTable_.advances.list.size()));
+  {
+    const MutexLock lock(mutex_);
+    const bool isAdded = faultTable_.advances.add(systemClock().wallMillis() + 1, command.duration.count());
+    if (!isAdded)
+      return fail(ErrorCode::IllegalState,
+                  fmt::format("time can advance only {} times", faultTable_.advances.list.size()));
+  }
   std::this_thread::sleep_for(kClientClockLag);
-  if (const Status settled = settle(command, deadline, true); !settled)
-    return fail(settled.error().code(), "the time has advanced, but " + settled.error().context());
+  if (const Status finished = runDueWork(command, deadline, /*runsChecks=*/true); !finished)
+    return fail(finished.error().code(), "the time has advanced, but " + finished.error().context());
   return {};
 }
 
-Status Injector::settle(const Command& command, TimePoint deadline, bool runsChecks) {
+Status Injector::runDueWork(const Command& command, TimePoint deadline, bool runsChecks) {
   faultTable_.advanceBegan = systemClock().wallMillis();
   for (const Task task : {Task::EndTransactions, Task::StartChecks, Task::FinishChecks}) {
     const auto attempt = [&] { return noOutput(tryOnAllBrokers(faultTable_, nodes_, task, requestDeadline(command))); };
@@ -259,7 +269,8 @@ Injector::Output Injector::addRequestFault(Action action, const Command& command
   fault->topic = nameHash(command.topic);
   fault->group = nameHash(command.group);
   fault->count = command.count;
-  fault->countdown = RequestFault::Countdown{++lastSerial_, command.skip + command.count};
+  ++lastSerial_;
+  fault->countdown = RequestFault::Countdown{.serial = lastSerial_, .remaining = command.skip + command.count};
   faultTable_.hasRequestFaults = true;
   return {};
 }
@@ -271,7 +282,7 @@ Injector::Output Injector::awaitHeld(const Command& command) {
       if (fault.api != command.api || fault.countdown.load().serial == 0) continue;
       for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) {
         if (nodes_.state(slot) != NodeState::Stopped) held += fault.held[slot];
-        if (held >= command.count) return faultTable_.ids[slot];
+        if (held >= command.count) return printNodeId(faultTable_.ids[slot]);
       }
     }
     return notYet(
@@ -281,11 +292,11 @@ Injector::Output Injector::awaitHeld(const Command& command) {
 
 Injector::Output Injector::requests(const Command& command) {
   if (journal_ == nullptr) return fail(ErrorCode::IllegalState, "only a cluster with a fault port records requests");
-  return journal_->print(command.skip, command.hasApi ? std::optional(command.api) : std::nullopt);
+  return journal_->print(command.after, command.hasApi ? std::optional(command.api) : std::nullopt);
 }
 
 Injector::Output Injector::dropHeld(const Command& command) {
-  return endRequestFaults(command.api, command.time, true);
+  return endRequestFaults(command.api, command.time, /*dropsHeld=*/true);
 }
 
 Injector::Output Injector::release(const Command& command) { return endRequestFaults(command.api, command.time); }
@@ -321,7 +332,7 @@ Injector::Output Injector::heal(const Command& command) {
 
 Injector::Output Injector::sleep(const Command& command) {
   const TimePoint end = systemClock().now() + command.time;
-  for (TimePoint now; (now = systemClock().now()) < end;) {
+  for (TimePoint now = systemClock().now(); now < end; now = systemClock().now()) {
     if (isCancelled_) return cancelled();
     std::this_thread::sleep_for(std::min<Duration>(end - now, kMaxBackoff));
   }

@@ -1,12 +1,11 @@
 #pragma once
-// Carries out fault commands.
+// Executes fault commands.
 
 #include <atomic>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <variant>
 
 #include "base/mutex.h"
 #include "faults/command.h"
@@ -33,20 +32,21 @@ class Injector {
   [[nodiscard]] Result<std::string> run(std::string_view scenario);
 
  private:
-  /// The node id or the lines that a command prints, if any.
-  using Output = Result<std::optional<std::variant<std::int32_t, std::string>>>;
+  /// The lines that a command prints. Only queries have a value, which may be empty.
+  using Output = Result<std::optional<std::string>>;
 #define KLAMM_COMMAND(method, syntax, summary) Output method(const Command& command);
 #include "faults/commands.def"
 #undef KLAMM_COMMAND
 
   static Output noOutput(const Status& status) { return status ? Output() : fail(status.error()); }
+  static Output printNodeId(const Result<std::int32_t>& id);
   /// Repeats `attempt` while it fails with a retriable error.
   Output retry(Millis timeout, const std::function<Output()>& attempt);
   Output addRequestFault(Action action, const Command& command);
   /// Ends the request faults of one API, or of all APIs if `api` is unset.
   Output endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout, bool dropsHeld = false);
-  /// Lets the transactions end that are due. With `runsChecks`, also expires and compacts everything that is due.
-  Status settle(const Command& command, TimePoint deadline, bool runsChecks);
+  /// Ends the transactions that are due. With `runsChecks`, also expires and compacts everything that is due.
+  Status runDueWork(const Command& command, TimePoint deadline, bool runsChecks);
   void forgetHeld(Slot node);
 
   FaultTable& faultTable_;

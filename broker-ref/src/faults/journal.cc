@@ -12,18 +12,28 @@
 
 namespace klamm::broker::faults {
 
-std::uint64_t Journal::add(protocol::ApiKey api, std::int32_t node, const std::vector<std::string>& texts) {
+std::uint64_t Journal::add(const Request& request) {
   std::string joined;
-  for (const std::string& text : texts) joined += shortened(text.substr(0, text.find('\0')), 256) + '\0';
+  const auto append = [&joined](const std::string& text) {
+    joined += shortened(text.substr(0, text.find('\0')), 256) + '\0';
+  };
+  append(request.clientId);
+  append(request.group);
+  append(request.detail);
+  append(request.fault);
+  for (const std::string& topic : request.topics) append(topic);
   const std::uint64_t number = ++last_;
   Entry& entry = entries_[number % kCapacity];
   entry.number = 0;
   entry.time = systemClock().wallMillis();
-  entry.node = node;
-  entry.api = api;
+  entry.node = request.node;
+  entry.api = request.api;
   entry.error = ErrorCode::None;
-  std::copy_n(joined.begin(), entry.size = std::min(joined.size(), entry.texts.size()), entry.texts.begin());
-  return entry.number = number;
+  const std::size_t size = std::min(joined.size(), entry.texts.size());
+  entry.size = size;
+  std::copy_n(joined.begin(), size, entry.texts.begin());
+  entry.number = number;
+  return number;
 }
 
 void Journal::setError(std::uint64_t number, ErrorCode error) {
@@ -33,8 +43,12 @@ void Journal::setError(std::uint64_t number, ErrorCode error) {
 std::string Journal::Entry::json() const {
   const std::string joined(texts.begin(), texts.begin() + size);
   std::vector<std::string> parts;
-  for (std::size_t at = 0, end = 0; (end = joined.find('\0', at)) != std::string::npos; at = end + 1)
+  for (std::size_t at = 0; at < joined.size();) {
+    const std::size_t end = joined.find('\0', at);
+    if (end == std::string::npos) break;
     parts.push_back(jsonString(joined.substr(at, end - at)));
+    at = end + 1;
+  }
   if (parts.size() < 4) return {};  // it is being overwritten
   return fmt::format(R"({{"number":{},"time":{},"node":{},"api":"{}","client":{},"group":{},"detail":{},"fault":{},)"
                      "\"topics\":[{}],\"error\":\"{}\"}}\n",

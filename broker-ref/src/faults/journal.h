@@ -21,8 +21,19 @@ class Journal {
  public:
   static constexpr std::uint64_t kCapacity = 16384;
 
-  /// Returns the request's number, from 1. `texts` are the client, group, detail, fault and topics.
-  std::uint64_t add(protocol::ApiKey api, std::int32_t node, const std::vector<std::string>& texts);
+  /// See RecordedRequest.
+  struct Request {
+    protocol::ApiKey api = {};
+    std::int32_t node = 0;
+    std::string clientId = {};
+    std::string group = {};
+    std::string detail = {};
+    std::string fault = {};
+    std::vector<std::string> topics = {};
+  };
+
+  /// Returns the request's number, from 1.
+  std::uint64_t add(const Request& request);
   void setError(std::uint64_t number, ErrorCode error);
   /// Returns a line of JSON for each request after the number `after`, or for those of one API. If some have been
   /// overwritten, the first line is {"lost":N}, with the number of the last one.
@@ -36,7 +47,8 @@ class Journal {
     std::atomic<protocol::ApiKey> api;
     std::atomic<ErrorCode> error;
     std::atomic<std::size_t> size;
-    std::array<std::atomic<char>, 984> texts;  ///< each ends with a zero; topics that do not fit are left out
+    /// The texts of a Request, in its order. Each ends with a zero. Topics that do not fit are left out.
+    std::array<std::atomic<char>, 984> texts;
 
     [[nodiscard]] std::string json() const;
   };

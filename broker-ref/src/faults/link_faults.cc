@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/mutex.h"
 #include "faults/decorators.h"
 #include "protocol/frame.h"
@@ -33,22 +34,28 @@ class Lane {
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] bool isDue(TimePoint now) const {
-    return !isEmpty() && !isCut() && now >= frames_.front().first + Millis(fault_->delayMs.load());
+    return !isEmpty() && !isCut() && now >= frames_.front().queuedAt + Millis(fault_->delayMs.load());
   }
   void push(TimePoint now, Frame frame) {
+    KLAMM_CHECK(fault_ != nullptr);  // without one, frames bypass the queue
     bytes_ += frame.size();
-    frames_.emplace_back(now, std::move(frame));
+    frames_.push_back({.queuedAt = now, .frame = std::move(frame)});
   }
   [[nodiscard]] Frame pop() {
-    Frame frame = std::move(frames_.front().second);
+    Frame frame = std::move(frames_.front().frame);
     frames_.pop_front();
     bytes_ -= frame.size();
     return frame;
   }
 
  private:
+  struct QueuedFrame {
+    TimePoint queuedAt;
+    Frame frame;
+  };
+
   const LinkFault* fault_ = nullptr;
-  std::deque<std::pair<TimePoint, Frame>> frames_;
+  std::deque<QueuedFrame> frames_;
   std::size_t bytes_ = 0;
 };
 
@@ -129,7 +136,8 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
     const auto request = protocol::parseRequest(frame);
     const std::string clientId = request ? request->header.clientId.value_or("") : "";
     if (clientId == kInjectorClientId) {
-      dropLinksOf(node_.faultTable->drops[node_.slot].exchange(0));
+      const std::uint64_t clientToDrop = node_.faultTable->drops[node_.slot].exchange(0);
+      dropLinksOf(clientToDrop);
       return;
     }
     const Slot peer = node_.faultTable->senderOf(clientId);

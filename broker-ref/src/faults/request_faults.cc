@@ -82,7 +82,7 @@ void respond(const Dispatch& dispatch, const Result<BufferChain>& frame) {
 
 void drop(const Dispatch& dispatch) { dispatch.target->close(Error(ErrorCode::NetworkException, "injected fault")); }
 
-/// Returns the subjects of a request, with the sorted names of all its topics.
+/// Returns the summary of a request, with the sorted names of all its topics.
 [[nodiscard]] RequestSummary resolvedSummary(const Dispatch& dispatch) {
   const protocol::MessageInfo* type = protocol::apiInfo(dispatch.request.api).request;
   const std::shared_ptr<void> request(type->create(), type->destroy);
@@ -159,8 +159,9 @@ class RequestFaults final : public server::RequestHook {
     if (isOpenBroker(dispatch.broker)) expiration_.catchUp(dispatch.broker);
     if (dispatch.request.clientId == kInjectorClientId) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
-    while (const std::optional<Match> match =
-               faultTable_.hasRequestFaults ? oldestMatch(dispatch, skipped) : std::nullopt) {
+    while (faultTable_.hasRequestFaults) {
+      const std::optional<Match> match = oldestMatch(dispatch, skipped);
+      if (!match) break;
       if (match->skips()) {
         if (claim(*match)) skipped = match->countdown.serial;
         continue;
@@ -208,10 +209,15 @@ class RequestFaults final : public server::RequestHook {
 
   void record(const Dispatch& dispatch, const char* fault, ErrorCode injected) {
     if (journal_ == nullptr || faultTable_.senderOf(dispatch.request.clientId) != kClientSlot) return;
-    auto [texts, ids, groups, detail] = resolvedSummary(dispatch);
-    const bool hasGroup = namesGroups(dispatch.request.api) && !groups.empty();
-    texts.insert(texts.begin(), {dispatch.request.clientId, hasGroup ? groups.front() : "", detail, fault});
-    const std::uint64_t number = journal_->add(dispatch.request.api, faultTable_.ids[slot_], texts);
+    RequestSummary summary = resolvedSummary(dispatch);
+    const bool hasGroup = namesGroups(dispatch.request.api) && !summary.groups.empty();
+    const std::uint64_t number = journal_->add({.api = dispatch.request.api,
+                                                .node = faultTable_.ids[slot_],
+                                                .clientId = dispatch.request.clientId,
+                                                .group = hasGroup ? summary.groups.front() : "",
+                                                .detail = std::move(summary.detail),
+                                                .fault = fault,
+                                                .topics = std::move(summary.topics)});
     journal_->setError(number, injected);
     if (injected != ErrorCode::None) return;
     dispatch.target->onError = [journal = journal_, number](ErrorCode error) { journal->setError(number, error); };
@@ -256,9 +262,9 @@ class RequestFaults final : public server::RequestHook {
     const Result<BufferChain> frame = dispatch.request.api == ApiKey::ShareFetch
                                           ? shareFetchErrorFrame(dispatch, match.error, match.api == ApiKey::ShareFetch)
                                           : errorFrame(dispatch, match.error);
-    withoutRecords(dispatch, match.action == Action::FailResponse)
-        .serve(std::make_shared<Capture>(dispatch,
-                                         [dispatch, frame](const Result<BufferChain>&) { respond(dispatch, frame); }));
+    const Dispatch stripped = withoutRecords(dispatch, /*keepsAcknowledgements=*/match.action == Action::FailResponse);
+    stripped.serve(std::make_shared<Capture>(
+        dispatch, [dispatch, frame](const Result<BufferChain>&) { respond(dispatch, frame); }));
   }
 
   void apply(const Match& match, const Dispatch& dispatch) {
@@ -311,7 +317,10 @@ class RequestFaults final : public server::RequestHook {
   void poll() {
     held_.remove_if([this](const Held& held) {
       if (!held.match.isReleased()) return false;
-      held.match.fault->dropsHeld ? drop(held.dispatch) : held.resume();
+      if (held.match.fault->dropsHeld)
+        drop(held.dispatch);
+      else
+        held.resume();
       --held.match.fault->held[slot_];
       return true;
     });

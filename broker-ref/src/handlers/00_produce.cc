@@ -14,6 +14,7 @@
 
 #include "protocol/00_produce.h"
 
+#include "base/check.h"
 #include "handlers/destroy_on_worker.h"
 #include "handlers/handler.h"
 #include "handlers/leader_hint.h"
@@ -54,9 +55,13 @@ struct Pending {
     out.baseOffset = result.error ? -1 : result.baseOffset;
     out.logAppendTimeMs = result.error ? -1 : result.logAppendTime;
     out.logStartOffset = result.logStartOffset;
-    for (log::RecordError& bad : result.recordErrors)
-      if (out.recordErrors.empty() || spareRecordErrors-- > 0)
-        out.recordErrors.push_back({.batchIndex = bad.batchIndex, .batchIndexErrorMessage = std::move(bad.message)});
+    for (log::RecordError& bad : result.recordErrors) {
+      if (!out.recordErrors.empty()) {
+        if (spareRecordErrors == 0) break;
+        --spareRecordErrors;
+      }
+      out.recordErrors.push_back({.batchIndex = bad.batchIndex, .batchIndexErrorMessage = std::move(bad.message)});
+    }
     if (result.hasClientMessage) out.errorMessage = result.error.context();
     if (protocol::versions::produce_response::kNodeEndpoints.contains(context.version()) &&
         needsLeaderHint(out.errorCode))
@@ -65,7 +70,9 @@ struct Pending {
   }
 
   void finishOne() {
-    if (--open != 0) return;
+    KLAMM_CHECK(open > 0);
+    --open;
+    if (open != 0) return;
     if (acks != 0) {
       reply(std::move(response));
       return;
@@ -215,7 +222,8 @@ class Appending {
       appendAfterGate(write, where, *batch, params);
       return;
     }
-    isAppended_ &= write.append(where, *batch, params);
+    const bool isAppended = write.append(where, *batch, params);
+    if (!isAppended) isAppended_ = false;
   }
 
   void appendAfterGate(const Write& write, const TopicPartition& where, const record::RecordBatchView& batch,

@@ -96,8 +96,8 @@ struct Responder {
   bool rejectIfOverlong(const FetchRequest::FetchTopic& topic) {
     if (topic.topic.size() <= controller::kMaxTopicName || topic.partitions.empty()) return false;
     FetchedPartition rejected;
-    rejected.error = rejected.wanted.rejection =
-        mayRead(topic.topic) ? ErrorCode::UnknownTopicOrPartition : ErrorCode::TopicAuthorizationFailed;
+    rejected.error = mayRead(topic.topic) ? ErrorCode::UnknownTopicOrPartition : ErrorCode::TopicAuthorizationFailed;
+    rejected.wanted.rejection = rejected.error;
     for (const auto& requested : topic.partitions) {
       rejected.wanted.partition.partition = requested.partition;
       add(rejected);
@@ -130,8 +130,8 @@ struct Responder {
     out.lastStableOffset = from.lastStableOffset;
     out.logStartOffset = from.logStartOffset;
     out.preferredReadReplica = from.preferredReadReplica;
-    for (const log::AbortedTransaction& one : from.aborted)
-      out.abortedTransactions->push_back({one.producerId, one.firstOffset});
+    for (const log::AbortedTransaction& aborted : from.aborted)
+      out.abortedTransactions->push_back({aborted.producerId, aborted.firstOffset});
     // As in Kafka, the list is present for read_committed and for partitions that were not read, and null otherwise.
     if (from.wanted.rejection == ErrorCode::None && (!readCommitted || from.error != ErrorCode::None))
       out.abortedTransactions.reset();
@@ -164,7 +164,8 @@ struct Fetch {
     call.onWaiting = [self = responder.get()](Purgatory::Id id) { self->watchClient(id); };
     responder->limit(call);
     std::erase_if(request.topics, [&](const auto& topic) { return responder->rejectIfOverlong(topic); });
-    std::erase_if(request.forgottenTopicsData, [](auto& one) { return one.topic.size() > controller::kMaxTopicName; });
+    std::erase_if(request.forgottenTopicsData,
+                  [](auto& topic) { return topic.topic.size() > controller::kMaxTopicName; });
     context.broker.fetches.fetch(std::move(call),
                                  [responder](FetchResult result) { respond(responder, std::move(result)); });
   }
@@ -175,7 +176,10 @@ struct Fetch {
     responder->response.sessionId = result.session.sessionId;
     responder->context.broker.slicer.run(
         [responder, found = std::move(result.partitions), next = std::size_t{0}]() mutable {
-          if (next < found.size()) responder->add(found[next++]);
+          if (next < found.size()) {
+            responder->add(found[next]);
+            ++next;
+          }
           if (next < found.size()) return true;
           responder->send();
           return false;

@@ -74,7 +74,10 @@ struct Metadata {
       if (isAll) {
         if (context.request.holds(Operation::Describe, ResourceType::Topic, image->topics()[i]->name))
           topic = image->topics()[i].get();
-      } else if (const Requested& requested = (*request.topics)[i]; listed.insert(keyOf(requested)).second) {
+      } else {
+        const Requested& requested = (*request.topics)[i];
+        const bool isNew = listed.insert(keyOf(requested)).second;
+        if (!isNew) continue;
         const auto found = find(context, *image, requested, mayCreate(context, request));
         if (found)
           topic = *found;
@@ -85,8 +88,9 @@ struct Metadata {
       Topic& out = response.topics.emplace_back(describeTopic(context, request, *topic));
       for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
         if (const std::int32_t leader = topic->partitions[index].leader; failovers && failovers->suspects(leader)) {
-          Steps again = describe(context, std::move(request), std::move(reply), false);
-          co_return failovers->await(leader, resumer(context.broker, std::move(again)));
+          Steps again = describe(context, std::move(request), std::move(reply), /*mayWait=*/false);
+          failovers->await(leader, resumer(context.broker, std::move(again)));
+          co_return;
         }
         describePartition(context, *image, *topic, index, out.partitions.emplace_back());
         if ((index + 1) % kPartitionsPerStep == 0) co_yield {};

@@ -28,7 +28,8 @@ struct CreateTopics {
       return true;
     };
     const auto submit = [context](Request accepted, controller::Done<Response> done) {
-      mutateTopics<&controller::ControllerClient::createTopics>(context, std::move(accepted), 6, std::move(done));
+      mutateTopics<&controller::ControllerClient::createTopics>(context, std::move(accepted), /*strictSinceVersion=*/6,
+                                                                std::move(done));
     };
     auto respond = [context, reply = std::move(reply)](Response response) mutable {
       for (auto& topic : response.topics) hideSettings(context, topic);
@@ -42,7 +43,8 @@ struct CreateTopics {
         context.request.holds(Operation::DescribeConfigs, ResourceType::Topic, topic.name))
       return;
     topic.topicConfigErrorCode = ErrorCode::TopicAuthorizationFailed;
-    topic.numPartitions = topic.replicationFactor = -1;
+    topic.numPartitions = -1;
+    topic.replicationFactor = -1;
     topic.configs.emplace();
   }
 };

@@ -35,7 +35,8 @@ struct DeleteTopics {
       return static_cast<bool>(error);
     };
     const auto submit = [context](Request accepted, controller::Done<Response> done) {
-      mutateTopics<&controller::ControllerClient::deleteTopics>(context, std::move(accepted), 5, std::move(done));
+      mutateTopics<&controller::ControllerClient::deleteTopics>(context, std::move(accepted), /*strictSinceVersion=*/5,
+                                                                std::move(done));
     };
     submitAccepted(context, std::move(request), &Request::topics, rejectDenied, submit, std::move(reply));
   }

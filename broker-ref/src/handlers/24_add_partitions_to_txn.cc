@@ -68,7 +68,17 @@ class Adding {
     std::vector<std::size_t> entries = {};  ///< indexes in the request, and in the response
   };
   /// Ends with verifyOnly, so a transaction's additions come before its verifications.
-  using CallKey = std::tuple<std::string, std::int64_t, std::int16_t, bool>;
+  struct CallKey {
+    std::string transactionalId;
+    std::int64_t producerId;
+    std::int16_t producerEpoch;
+    bool verifyOnly;
+
+    bool operator<(const CallKey& other) const {
+      return std::tie(transactionalId, producerId, producerEpoch, verifyOnly) <
+             std::tie(other.transactionalId, other.producerId, other.producerEpoch, other.verifyOnly);
+    }
+  };
 
   void checkNext() {
     auto& transaction = request_.transactions[next_];
@@ -97,8 +107,12 @@ class Adding {
   void add(const std::string& id, std::int32_t index,
            AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult& topic) {
     const ErrorCode error = validate(id, topic.name, index);
-    if (error == ErrorCode::None && !partitions_.insert({topic.name, index}).second) return;
-    isValid_ &= error == ErrorCode::None;
+    if (error == ErrorCode::None) {
+      const bool isNew = partitions_.insert({topic.name, index}).second;
+      if (!isNew) return;
+    } else {
+      isValid_ = false;
+    }
     auto& out = topic.resultsByPartition.emplace_back();
     out.partitionIndex = index;
     out.partitionErrorCode = error == ErrorCode::None ? ErrorCode::OperationNotAttempted : error;
@@ -106,7 +120,11 @@ class Adding {
 
   void finishEntry(const AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& entry) {
     if (isValid_) {
-      Call& call = calls_[{entry.transactionalId, entry.producerId, entry.producerEpoch, entry.verifyOnly}];
+      CallKey key{.transactionalId = entry.transactionalId,
+                  .producerId = entry.producerId,
+                  .producerEpoch = entry.producerEpoch,
+                  .verifyOnly = entry.verifyOnly};
+      Call& call = calls_[std::move(key)];
       call.caller = {.transactionalId = entry.transactionalId,
                      .producer = {entry.producerId, entry.producerEpoch},
                      .isV2 = isBatched(context_.version())};

@@ -20,7 +20,8 @@ struct DescribeAcls {
     if (context.request.authorizer == nullptr) {
       response.errorCode = ErrorCode::SecurityDisabled;
       response.errorMessage = "No Authorizer is configured on the broker";
-      co_return reply(response);
+      reply(response);
+      co_return;
     }
     const auto image = context.broker.image;
     const auto filter = image::AclFilter::from(request);

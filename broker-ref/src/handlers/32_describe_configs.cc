@@ -54,8 +54,11 @@ struct DescribeConfigs {
       co_yield {};
       if (!requested.configurationKeys) {
         const bool isGroup = image::ConfigResourceType{requested.resourceType} == image::ConfigResourceType::Group;
-        if (isGroup && ++groups > kMaxGroups)
-          co_return reply.close({ErrorCode::InvalidRequest, fmt::format("describes more than {} groups", kMaxGroups)});
+        if (isGroup) ++groups;
+        if (groups > kMaxGroups) {
+          reply.close({ErrorCode::InvalidRequest, fmt::format("describes more than {} groups", kMaxGroups)});
+          co_return;
+        }
         response.results.push_back(describe(context, request, requested, nullptr));
         continue;
       }
@@ -140,8 +143,9 @@ struct DescribeConfigs {
     for (const std::string_view key : keys) {
       controller::EffectiveConfig config = view.brokerConfig(key);
       if (name.empty()) {
-        std::erase_if(config.synonyms,
-                      [](const auto& one) { return one.source != controller::ConfigSource::DynamicDefaultBroker; });
+        std::erase_if(config.synonyms, [](const auto& synonym) {
+          return synonym.source != controller::ConfigSource::DynamicDefaultBroker;
+        });
         if (config.synonyms.empty()) continue;
         config.value = config.synonyms.front().value;
       }

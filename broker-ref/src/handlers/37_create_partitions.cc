@@ -22,7 +22,8 @@ struct CreatePartitions {
       return true;
     };
     const auto submit = [context](Request accepted, controller::Done<Response> done) {
-      mutateTopics<&controller::ControllerClient::createPartitions>(context, std::move(accepted), 3, std::move(done));
+      mutateTopics<&controller::ControllerClient::createPartitions>(context, std::move(accepted),
+                                                                    /*strictSinceVersion=*/3, std::move(done));
     };
     submitAccepted(context, std::move(request), &Request::topics, std::move(reject), submit, std::move(reply));
   }

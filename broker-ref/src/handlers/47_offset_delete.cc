@@ -39,7 +39,8 @@ struct OffsetDelete {
     const auto collected = collect(std::move(reply));
     if (!mayDelete(context, request.groupId)) {
       collected->response.errorCode = ErrorCode::GroupAuthorizationFailed;
-      co_return collected->finishOne();
+      collected->finishOne();
+      co_return;
     }
     auto& topics = collected->response.topics;
     Batch batch;

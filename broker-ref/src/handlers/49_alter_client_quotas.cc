@@ -15,8 +15,10 @@ struct AlterClientQuotas {
   using Response = protocol::AlterClientQuotasResponse;
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    if (allowsOnCluster(context, Operation::AlterConfigs))
-      co_return context.broker.controller.alterClientQuotas(std::move(request), std::move(reply));
+    if (allowsOnCluster(context, Operation::AlterConfigs)) {
+      context.broker.controller.alterClientQuotas(std::move(request), std::move(reply));
+      co_return;
+    }
     Response response;
     for (const auto& entry : request.entries) {
       auto& result = response.entries.emplace_back();

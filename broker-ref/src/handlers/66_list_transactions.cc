@@ -97,7 +97,8 @@ struct ListTransactions {
           },
           [call](const Status&) { call->send(); });
     };
-    broker.transactions.list([call](const coordinator::Transaction& one) { return call->matches(one); }, finish);
+    broker.transactions.list([call](const coordinator::Transaction& transaction) { return call->matches(transaction); },
+                             finish);
   }
 };
 

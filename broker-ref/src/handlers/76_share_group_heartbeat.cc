@@ -23,16 +23,24 @@ struct ShareGroupHeartbeat {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const ErrorCode denied = checkShareGroup(context, Operation::Read, request.groupId);
-    if (denied != ErrorCode::None) co_return reply(errorResponse<Response>(denied));
+    if (denied != ErrorCode::None) {
+      reply(errorResponse<Response>(denied));
+      co_return;
+    }
     if (request.subscribedTopicNames) {
       for (const std::string& topic : *request.subscribedTopicNames) {
-        if (!context.request.allows(Operation::Describe, ResourceType::Topic, topic))
-          co_return reply(errorResponse<Response>(ErrorCode::TopicAuthorizationFailed));
+        if (!context.request.allows(Operation::Describe, ResourceType::Topic, topic)) {
+          reply(errorResponse<Response>(ErrorCode::TopicAuthorizationFailed));
+          co_return;
+        }
         co_yield {};
       }
     }
     const Status valid = validate(request);
-    if (!valid) co_return reply(errorResponse<Response>(valid.error()));
+    if (!valid) {
+      reply(errorResponse<Response>(valid.error()));
+      co_return;
+    }
     const auto call = std::make_shared<coordinator::ShareHeartbeat>();
     call->info = requestInfo(context);
     call->request = std::move(request);

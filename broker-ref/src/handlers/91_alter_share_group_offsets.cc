@@ -15,7 +15,10 @@ struct AlterShareGroupOffsets {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const ErrorCode denied = checkShareGroup(context, Operation::Read, request.groupId);
-    if (denied != ErrorCode::None) co_return reply(errorResponse<Response>(denied));
+    if (denied != ErrorCode::None) {
+      reply(errorResponse<Response>(denied));
+      co_return;
+    }
     const auto image = context.broker.image;
     coordinator::StateChange reset{.kind = coordinator::StateChange::Kind::Reset, .groupId = request.groupId};
     Response response;

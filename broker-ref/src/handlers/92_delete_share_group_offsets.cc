@@ -20,7 +20,10 @@ struct DeleteShareGroupOffsets {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const ErrorCode denied = checkShareGroup(context, Operation::Delete, request.groupId);
-    if (denied != ErrorCode::None) co_return reply(errorResponse<Response>(denied));
+    if (denied != ErrorCode::None) {
+      reply(errorResponse<Response>(denied));
+      co_return;
+    }
     coordinator::StateChange deletion{.kind = coordinator::StateChange::Kind::DeleteOffsets,
                                       .groupId = request.groupId};
     Response response;

@@ -18,7 +18,10 @@ struct AclChange {
       error = Error(ErrorCode::SecurityDisabled, "No Authorizer is configured.");
     else if (!allowsOnCluster(context, Operation::Alter))
       error = Error(ErrorCode::ClusterAuthorizationFailed);
-    if (!error) co_return (context.broker.controller.*kMethod)(std::move(request), std::move(reply));
+    if (!error) {
+      (context.broker.controller.*kMethod)(std::move(request), std::move(reply));
+      co_return;
+    }
     Response response;
     auto& results = controller::entriesOf(response);
     while (results.size() < (request.*kEntries).size()) {

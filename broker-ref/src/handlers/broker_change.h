@@ -31,7 +31,8 @@ template <class Request>
   const auto& resource = *std::ranges::find_if(request.resources, isNamed);
   const Status valid =
       controller::checkWithFile(*context.broker.image, context.broker.config, context.broker.nodeId, resource);
-  if (!valid || name.empty() || context.broker.certificates == nullptr) return valid ? Error() : valid.error();
+  if (!valid) return valid.error();
+  if (name.empty() || context.broker.certificates == nullptr) return {};
   server::CertificateReloader::Changes changes;
   for (const auto& config : resource.configs) {
     if (!config::isReloadableKey(config.name)) continue;

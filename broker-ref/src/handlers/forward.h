@@ -28,8 +28,12 @@ void submitAccepted(const Context& context, Request request, std::vector<Entry> 
                              reject = std::move(reject), submit = std::move(submit), respond = std::move(respond),
                              rejected = Response(), next = std::size_t{0}]() mutable {
     auto& results = controller::entriesOf(rejected);
-    if (next < entries.size() && !reject(entries[next], results)) (request.*list).push_back(std::move(entries[next]));
-    if (++next < entries.size()) return true;
+    if (next < entries.size()) {
+      const bool isRejected = reject(entries[next], results);
+      if (!isRejected) (request.*list).push_back(std::move(entries[next]));
+      ++next;
+    }
+    if (next < entries.size()) return true;
     submit(std::move(request), [done = std::move(respond), more = std::move(results)](Response response) mutable {
       auto& all = controller::entriesOf(response);
       all.insert(all.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
@@ -46,8 +50,10 @@ class DeniedTopics {
   template <class Results>
   void add(const std::string& name, const std::optional<std::string>& message, Results& results) {
     const auto [place, isNew] = places_.try_emplace(name, results.size());
-    if (!isNew)
-      return controller::setError(results[place->second], {ErrorCode::InvalidRequest, "Duplicate topic name."});
+    if (!isNew) {
+      controller::setError(results[place->second], {ErrorCode::InvalidRequest, "Duplicate topic name."});
+      return;
+    }
     auto& result = results.emplace_back();
     result.name = name;
     result.errorCode = ErrorCode::TopicAuthorizationFailed;
@@ -76,7 +82,8 @@ struct ConfigAlteration {
     const Error defaultError = withoutSecrets(context, checkBrokerChange(context, request, ""));
     const auto check = [self, ownError, defaultError](std::int8_t type, const std::string& name) {
       if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker) return Error();
-      if (name.empty() || name == self) return name.empty() ? defaultError : ownError;
+      if (name.empty()) return defaultError;
+      if (name == self) return ownError;
       return Error(ErrorCode::InvalidRequest,
                    "Unexpected broker id, expected " + self + ", but received " + shortened(name));
     };
@@ -140,7 +147,8 @@ struct ClusterChange {
       Response rejected;
       rejected.errorCode = error;
       rejected.errorMessage = std::string(errorSentence(error));
-      return reply(std::move(rejected));
+      reply(std::move(rejected));
+      return;
     }
     (context.broker.controller.*kMethod)(std::move(request), [reply = std::move(reply)](Response response) mutable {
       if (response.errorCode == ErrorCode::NotController) response.errorCode = kNotLeading;

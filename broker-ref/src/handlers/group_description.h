@@ -58,7 +58,10 @@ struct GroupDescription {
     }
     (context.broker.groups.*Handler::kDescribe)(std::move(allowed), [call](std::vector<Group> groups) {
       call->context.broker.slicer.run([call, groups = std::move(groups), next = std::size_t{0}]() mutable {
-        if (next < groups.size()) call->add(std::move(groups[next++]));
+        if (next < groups.size()) {
+          call->add(std::move(groups[next]));
+          ++next;
+        }
         if (next < groups.size()) return true;
         call->reply(std::move(call->response));
         return false;

@@ -61,14 +61,21 @@ class Reply {
 
   void operator()(const Response& response) {
     if constexpr (kHasThrottleTime) {
-      if (slot_.applyThrottle(response.throttleTimeMs) != response.throttleTimeMs) return (*this)(Response(response));
+      const std::int32_t throttleTimeMs = slot_.applyThrottle(response.throttleTimeMs);
+      if (throttleTimeMs != response.throttleTimeMs) {
+        (*this)(Response(response));  // the other overload stores the time in this copy
+        return;
+      }
     }
     slot_.respond(response, version_);
   }
   /// Passes the response to the encoder, if any, because a large request has a large response.
   void operator()(Response&& response) {
     if constexpr (kHasThrottleTime) response.throttleTimeMs = slot_.applyThrottle(response.throttleTimeMs);
-    if (encoder_ == nullptr) return slot_.handOver(response, version_);
+    if (encoder_ == nullptr) {
+      slot_.handOver(response, version_);
+      return;
+    }
     respondOnWorker(*encoder_, std::move(slot_), Response::kInfo,
                     OwnedMessage(new Response(std::move(response)), Response::kInfo.destroy), version_);
   }
@@ -131,7 +138,10 @@ struct CallbackTarget final : server::ResponseTarget, std::enable_shared_from_th
   }
   void adopt(protocol::MutableMessage body, std::int16_t) override {
     response = std::move(*static_cast<Response*>(body.object));
-    if (loop.runsHere()) return done(std::move(response));
+    if (loop.runsHere()) {
+      done(std::move(response));
+      return;
+    }
     (void)loop.post([self = this->shared_from_this()] { self->done(std::move(self->response)); });
   }
   // These drop the callback with the target, which closes the client's connection.
@@ -166,8 +176,10 @@ template <class H>
 void forwardToController(const Context& context, typename H::Request message,
                          controller::Done<typename H::Request::Response> done) {
   BrokerContext& broker = context.broker;
-  if (broker.forwarder == nullptr)
-    return runForwarded<H>(*broker.controllerContext, context.request, std::move(message), std::move(done));
+  if (broker.forwarder == nullptr) {
+    runForwarded<H>(*broker.controllerContext, context.request, std::move(message), std::move(done));
+    return;
+  }
   Origin<typename H::Request> origin{.client = context.request,
                                      .serveAsController = handlerIn<H>(*broker.controllerContext),
                                      .serveAsBroker = handlerIn<H>(broker)};
@@ -180,9 +192,15 @@ void call(Context context, typename H::Request message, server::ResponseSlot& sl
   Reply<typename H::Request::Response> reply(std::move(slot), context.version(), encoder);
   constexpr protocol::ApiKey kApi = H::Request::kApiKey;
   if constexpr (requires { &H::forward; }) {
-    if (context.broker.quorum == nullptr) return H::forward(context, std::move(message), std::move(reply));
+    if (context.broker.quorum == nullptr) {
+      H::forward(context, std::move(message), std::move(reply));
+      return;
+    }
   } else if constexpr (server::isForwardable(kApi) && kApi != protocol::ApiKey::DescribeQuorum) {  // it is no change
-    if (context.broker.quorum == nullptr) return forwardToController<H>(context, std::move(message), std::move(reply));
+    if (context.broker.quorum == nullptr) {
+      forwardToController<H>(context, std::move(message), std::move(reply));
+      return;
+    }
   }
   runHandler<H>(context, std::move(message), std::move(reply));
 }

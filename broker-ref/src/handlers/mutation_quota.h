@@ -46,8 +46,10 @@ template <auto kMethod, class Request>
 void mutateTopics(const Context& context, Request request, std::int16_t strictSinceVersion,
                   controller::Done<typename Request::Response> done) {
   using Response = typename Request::Response;
-  if (context.broker.quorum == nullptr || !context.broker.quotas->isEnabled(server::QuotaType::ControllerMutation))
-    return (context.broker.controller.*kMethod)(std::move(request), std::move(done));
+  if (context.broker.quorum == nullptr || !context.broker.quotas->isEnabled(server::QuotaType::ControllerMutation)) {
+    (context.broker.controller.*kMethod)(std::move(request), std::move(done));
+    return;
+  }
   const auto charge = std::make_shared<MutationCharge>(context, context.version() >= strictSinceVersion);
   context.broker.quorum->mutate(
       std::move(request), [charge](std::size_t partitions) { return charge->admit(partitions); },

@@ -97,13 +97,20 @@ class Committing {
     if (error_ == ErrorCode::None && exists && terms_.rejection == ErrorCode::None) {
       known_.back().partitions.push_back(
           {index, partition.committedOffset, partition.committedLeaderEpoch, std::move(partition.committedMetadata)});
-      if (++count_ < kPartitionsPerBatch) return;
+      ++count_;
+      if (count_ < kPartitionsPerBatch) return;
       commit();
-      return addToBatch();
+      addToBatch();
+      return;
     }
     auto& out = collected_->response.topics.back().partitions.emplace_back();
     out.partitionIndex = index;
-    out.errorCode = error_ != ErrorCode::None ? error_ : exists ? terms_.rejection : ErrorCode::UnknownTopicOrPartition;
+    if (error_ != ErrorCode::None)
+      out.errorCode = error_;
+    else if (!exists)
+      out.errorCode = ErrorCode::UnknownTopicOrPartition;
+    else
+      out.errorCode = terms_.rejection;
   }
 
   void commit() {

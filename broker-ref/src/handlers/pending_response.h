@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
 #include "coordinator/common/respond.h"
 
 namespace klamm::broker::handlers {
@@ -20,7 +21,9 @@ struct Collected {
     return std::make_shared<Collected>(Collected{std::move(send)});
   }
   void finishOne() {
-    if (--open == 0) send(std::move(response));
+    KLAMM_CHECK(open > 0);
+    --open;
+    if (open == 0) send(std::move(response));
   }
 };
 

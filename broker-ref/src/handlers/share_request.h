@@ -63,7 +63,10 @@ template <class Response, class Finish>
 void serveShareSession(const Context& context, protocol::ShareFetchRequest request, Reply<Response> reply,
                        Finish finish) {
   const ErrorCode error = checkShareSession(context, request);
-  if (error != ErrorCode::None) return reply(Response{.errorCode = error});
+  if (error != ErrorCode::None) {
+    reply(Response{.errorCode = error});
+    return;
+  }
   const auto sharedReply = std::make_shared<Reply<Response>>(std::move(reply));
   const auto call = std::make_shared<share::ShareCall>();
   call->request = std::move(request);
@@ -85,10 +88,16 @@ void serveShareSession(const Context& context, protocol::ShareFetchRequest reque
 template <class Response>
 void changeShareState(const Context& context, coordinator::StateChange change, Response response,
                       Reply<Response> reply) {
-  if (change.groupId.empty()) return reply(errorResponse<Response>(ErrorCode::InvalidGroupId));
+  if (change.groupId.empty()) {
+    reply(errorResponse<Response>(ErrorCode::InvalidGroupId));
+    return;
+  }
   auto success = std::make_unique<Response>(std::move(response));
   auto done = [reply = std::move(reply), success = std::move(success)](const Status& status) mutable {
-    if (!status) return reply(errorResponse<Response>(status.error()));
+    if (!status) {
+      reply(errorResponse<Response>(status.error()));
+      return;
+    }
     reply(std::move(*success));
   };
   context.broker.shares->groups().change(std::move(change), std::move(done));

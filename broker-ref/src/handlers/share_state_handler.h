@@ -22,7 +22,10 @@ struct ShareStateHandler {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const bool isAllowed = allowsOnCluster(context, Operation::ClusterAction);
-    if (isAllowed && isMalformed(request)) co_return reply(Response());  // as in Kafka
+    if (isAllowed && isMalformed(request)) {
+      reply(Response());  // as in Kafka
+      co_return;
+    }
     auto whenServed = [&broker = context.broker, reply = std::move(reply)](BundledRequest served) mutable {
       broker.slicer.run(respond(std::move(served), std::move(reply), &broker.compute));
     };

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "base/mutex.h"
 #include "base/platform/event.h"
 #include "base/platform/sockets.h"
@@ -58,7 +59,9 @@ struct Socket {
   if (socket < 0) return errno;
   setOption(socket, SOL_SOCKET, SO_REUSEADDR, 1);
   if (address.family() == AF_INET6) setOption(socket, IPPROTO_IPV6, IPV6_V6ONLY, 0);
-  return ::bind(socket, address.get(), address.length) == 0 && ::listen(socket, SOMAXCONN) == 0 ? 0 : errno;
+  if (::bind(socket, address.get(), address.length) != 0) return errno;
+  if (::listen(socket, SOMAXCONN) != 0) return errno;
+  return 0;
 }
 
 struct Connection {
@@ -103,7 +106,8 @@ class BoundedServer final : public Server {
   [[nodiscard]] Status listen() {
     const char* cause = "this machine has no such address";
     for (const net::SocketAddress& address : addressesOf(endpoint())) {
-      const int error = listenOn(listener_.emplace(address.family()).descriptor, address);
+      listener_.emplace(address.family());
+      const int error = listenOn(listener_->descriptor, address);
       if (error == 0) {
         options_.port = net::SocketAddress::localOf(listener_->descriptor).toEndpoint().port;
         acceptor_ = startThread([this] { acceptAll(); });
@@ -192,7 +196,8 @@ class BoundedServer final : public Server {
     for (auto other = connections_.rbegin(); other != connections_.rend(); ++other) {
       // Small responses cannot add up to the limit.
       if (std::min(unsentBytes, other->unsentBytes) < kMaxUnsentBytes / kMaxConnections) continue;
-      if ((total += other->unsentBytes) > std::max(kMaxUnsentBytes, 3 * unsentBytes)) other->evict();
+      total += other->unsentBytes;
+      if (total > std::max(kMaxUnsentBytes, 3 * unsentBytes)) other->evict();
     }
     connection.enter(stage, unsentBytes);
   }
@@ -215,6 +220,7 @@ class BoundedServer final : public Server {
     } catch (...) {  // its text could hold a secret
     }
     const MutexLock lock(mutex_);
+    KLAMM_CHECK(running_ > 0 && running_ <= options_.threads);
     --running_;
     changed_.notifyAll();
     return response;

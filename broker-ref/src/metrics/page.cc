@@ -24,7 +24,9 @@ Page& Page::metric(std::string name, std::string help, Type type) {
 void Page::add(Labels labels, std::optional<double> value) {
   if (!value) return;
   auto& sample = addSample(std::move(labels));
-  sample.counter.value = sample.gauge.value = sample.untyped.value = *value;
+  sample.counter.value = *value;
+  sample.gauge.value = *value;
+  sample.untyped.value = *value;
 }
 
 void Page::addHistogram(Labels labels, prometheus::ClientMetric::Histogram histogram) {

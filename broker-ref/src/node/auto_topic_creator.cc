@@ -139,8 +139,10 @@ void AutoTopicCreator::create(const std::vector<std::string>& topics, InlineFunc
     if (context_->image->topic(name) != nullptr) continue;
     std::shared_ptr<Creation>& creation = inProgress_[name];
     if (creation == nullptr) {
-      if (started.empty() || std::ssize(started.back()->topics) == limit)
-        started.emplace_back(std::make_shared<Creation>(context_->loop))->timeout.setAfter(kMaxConvenienceWait);
+      if (started.empty() || std::ssize(started.back()->topics) == limit) {
+        started.push_back(std::make_shared<Creation>(context_->loop));
+        started.back()->timeout.setAfter(kMaxConvenienceWait);
+      }
       creation = started.back();
       creation->topics.push_back(name);
     }

@@ -101,7 +101,8 @@ void BrokerLifecycle::imageApplied(const image::ClusterImage& image) {
 }
 
 void BrokerLifecycle::retractCleanStop(Random& random) {
-  if (std::exchange(options_.registration.previousBrokerEpoch, -1) == -1) return;
+  if (options_.registration.previousBrokerEpoch == -1) return;
+  options_.registration.previousBrokerEpoch = -1;
   options_.registration.incarnationId = Uuid::random(random);
   epoch_ = -1;
   inFlight_.reset();
@@ -127,7 +128,9 @@ void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) 
     return;
   }
   isDue_ = false;
-  const auto onResult = inFlight_.emplace().guard([this, onResponse](Result<typename Request::Response> response) {
+  KLAMM_CHECK(!inFlight_);
+  inFlight_.emplace();
+  const auto onResult = inFlight_->guard([this, onResponse](Result<typename Request::Response> response) {
     inFlight_.reset();
     if (!response) {
       noteSilence();
@@ -136,7 +139,10 @@ void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) 
     warnAt_.reset();
     (this->*onResponse)(*response);
   });
-  if (local_.isActive()) return (local_.*local)(std::move(request), onResult);
+  if (local_.isActive()) {
+    (local_.*local)(std::move(request), onResult);
+    return;
+  }
   channel_.send(leader, client::Channel::Coordinator, std::move(request), {.timeout = kTimeout}, onResult);
 }
 
@@ -188,7 +194,10 @@ void BrokerLifecycle::onRejected(ErrorCode error) {
     return;
   }
   const bool isExpected = error == ErrorCode::DuplicateBrokerRegistration && waited < kWarnAfter;
-  if (!isExpected && std::exchange(loggedRejection_, message) != message) options_.log.warn("{}", message);
+  if (!isExpected && loggedRejection_ != message) {
+    loggedRejection_ = message;
+    options_.log.warn("{}", message);
+  }
   timer_.setAfter(std::clamp<Duration>(waited / 4, kWhileLeaving, kTimeout));
 }
 
@@ -208,7 +217,14 @@ void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& respo
     finishLeaving();
     return;
   }
-  timer_.setAfter(isDue_ ? Duration() : left_ ? kWhileLeaving : isFenced_ ? kSoon : options_.interval);
+  timer_.setAfter(heartbeatDelay());
+}
+
+Duration BrokerLifecycle::heartbeatDelay() const {
+  if (isDue_) return {};
+  if (left_) return kWhileLeaving;
+  if (isFenced_) return kSoon;
+  return options_.interval;
 }
 
 void BrokerLifecycle::fail(ErrorCode code, std::string why) {

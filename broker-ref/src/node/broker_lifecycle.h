@@ -73,6 +73,7 @@ class BrokerLifecycle {
   void onRejected(ErrorCode error);
   void onHeartbeat(const protocol::BrokerHeartbeatResponse& response);
   void fail(ErrorCode code, std::string why);
+  [[nodiscard]] Duration heartbeatDelay() const;
   void onDirectoryTimeout();
   void finishLeaving();
 

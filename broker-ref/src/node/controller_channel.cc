@@ -37,8 +37,11 @@ std::string ControllerChannel::failures() {
     if (why) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, describeFailure(why));
   };
   for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, fmt::format("node {}", voter.id));
-  for (std::int32_t node = 0; const net::Endpoint& server : options_.peers.bootstrapServers)
-    add(--node, server.toString());
+  std::int32_t bootstrapId = -1;
+  for (const net::Endpoint& server : options_.peers.bootstrapServers) {
+    add(bootstrapId, server.toString());
+    --bootstrapId;
+  }
   return all;
 }
 

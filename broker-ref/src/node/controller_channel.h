@@ -40,8 +40,8 @@ class ControllerChannel final : public raft::QuorumNetwork {
   void send(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
             Callback&& callback) {
     learnAddress(controller);
-    (Request::kApiKey == protocol::ApiKey::Envelope ? forwarding_ : peers_)
-        .send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
+    PeerClient& sender = Request::kApiKey == protocol::ApiKey::Envelope ? forwarding_ : peers_;
+    sender.send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
   }
   /// Returns the last connection failure of each controller: "node 2: ...; node 3: ...".
   [[nodiscard]] std::string failures();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 namespace {
 
@@ -31,6 +33,7 @@ Request ControllerLifecycle::requestFor(const raft::Voter& voter) const {
 
 template <class OnSuccess>
 auto ControllerLifecycle::onResponse(OnSuccess onSuccess) {
+  KLAMM_CHECK(!isInFlight_);
   isInFlight_ = true;
   return lifetime_.guard([this, onSuccess](const auto& response) {
     isInFlight_ = false;

@@ -25,6 +25,9 @@ constexpr auto kMaxImageWait = std::chrono::seconds(2);
 /// A new controller refuses the envelopes of brokers that are not super users until it has loaded the ACLs.
 constexpr auto kMaxRefusalTime = std::chrono::seconds(2);
 
+/// An upgradeType of UpdateFeatures.
+constexpr std::int8_t kSafeDowngrade = 2;
+
 using controller::entriesOf;
 
 template <class Response>
@@ -109,6 +112,29 @@ client::CallOptions optionsFor(Duration timeout) {
   return options;
 }
 
+[[nodiscard]] controller::QuorumDescription::Replica quorumReplicaOf(
+    const protocol::DescribeQuorumResponse::ReplicaState& state) {
+  return {.id = state.replicaId,
+          .directory = state.replicaDirectoryId,
+          .logEndOffset = state.logEndOffset,
+          .lastFetch = state.lastFetchTimestamp,
+          .lastCaughtUp = state.lastCaughtUpTimestamp};
+}
+
+[[nodiscard]] controller::QuorumDescription quorumOf(const Result<protocol::DescribeQuorumResponse>& response) {
+  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1)
+    return {.error = ErrorCode::NotLeaderOrFollower};
+  const auto& described = response->topics[0].partitions[0];
+  controller::QuorumDescription quorum{.error = described.errorCode};
+  quorum.leaderId = described.leaderId;
+  quorum.epoch = described.leaderEpoch;
+  quorum.highWatermark = described.highWatermark;
+  for (const auto& voter : described.currentVoters) quorum.voters.push_back(quorumReplicaOf(voter));
+  for (const auto& observer : described.observers) quorum.observers.push_back(quorumReplicaOf(observer));
+  quorum.nodes = response->nodes;
+  return quorum;
+}
+
 }  // namespace
 
 template <class Request>
@@ -124,7 +150,10 @@ struct ControllerProxy::Call {
   ErrorCode failure = ErrorCode::RequestTimedOut;  ///< the outcome if no controller has accepted it by then
 
   void applyHere(controller::QuorumController& local, Request sent, Done respond) const {
-    if (!origin) return (local.*change)(std::move(sent), std::move(respond));
+    if (!origin) {
+      (local.*change)(std::move(sent), std::move(respond));
+      return;
+    }
     origin->serveAsController(origin->client, std::move(sent), std::move(respond));
   }
 };
@@ -132,8 +161,10 @@ struct ControllerProxy::Call {
 template <class Request>
 void ControllerProxy::submit(Call<Request> call) {
   // No other node could take over, so there is no need to keep the request for a retry.
-  if (local_.isActive() && raft_.core().isSoleVoter())
-    return call.applyHere(local_, std::move(call.request), std::move(call.done));
+  if (local_.isActive() && raft_.core().isSoleVoter()) {
+    call.applyHere(local_, std::move(call.request), std::move(call.done));
+    return;
+  }
   call.until = loop_.now() +
                std::chrono::milliseconds(std::clamp(controller::timeoutOf(call.request), kMinTimeoutMs, kMaxTimeoutMs));
   attempt(std::make_shared<Call<Request>>(std::move(call)));
@@ -143,23 +174,34 @@ template <class Request>
 void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
   const std::int32_t leader = raft_.core().leaderId();
   const bool isLate = loop_.now() >= call->until;
-  if (!isLate && local_.isActive() && call->origin && !isReadyFor(call->origin->client, local_))
-    return again(std::move(call));
-  if (local_.isActive() || isLate) {  // a node that does not lead rejects each entry
-    return call->applyHere(
-        local_, call->request, lifetime_.guard([this, call, isLate](typename Request::Response response) {
-          // The handler of DeleteTopics looks topics up in an image that may be out of date.
-          const bool isStale = Request::kApiKey == protocol::ApiKey::DeleteTopics && isLate && !local_.isActive();
-          if (isStale || isNotController(response)) {
-            if (!isLate) return again(call);
-            setFailure(response, call->failure);
-          }
-          call->done(std::move(response));
-        }));
+  if (!isLate && local_.isActive() && call->origin && !isReadyFor(call->origin->client, local_)) {
+    again(std::move(call));
+    return;
   }
-  if (leader < 0) return again(std::move(call));
+  if (local_.isActive() || isLate) {  // a node that does not lead rejects each entry
+    call->applyHere(local_, call->request, lifetime_.guard([this, call, isLate](typename Request::Response response) {
+      // The handler of DeleteTopics looks topics up in an image that may be out of date.
+      const bool isStale = Request::kApiKey == protocol::ApiKey::DeleteTopics && isLate && !local_.isActive();
+      if (isStale || isNotController(response)) {
+        if (!isLate) {
+          again(call);
+          return;
+        }
+        setFailure(response, call->failure);
+      }
+      call->done(std::move(response));
+    }));
+    return;
+  }
+  if (leader < 0) {
+    again(std::move(call));
+    return;
+  }
   if constexpr (server::isForwardable(Request::kApiKey)) {
-    if (call->origin) return sendEnvelope(leader, std::move(call));
+    if (call->origin) {
+      sendEnvelope(leader, std::move(call));
+      return;
+    }
   }
   sendPlain(leader, std::move(call));
 }
@@ -169,11 +211,14 @@ void ControllerProxy::sendPlain(std::int32_t leader, std::shared_ptr<Call<Reques
   // Only version 0 has allowDowngrade.
   if constexpr (std::is_same_v<Request, protocol::UpdateFeaturesRequest>) {
     for (auto& update : call->request.featureUpdates)
-      if (std::exchange(update.allowDowngrade, false)) update.upgradeType = 2;
+      if (std::exchange(update.allowDowngrade, false)) update.upgradeType = kSafeDowngrade;
   }
   channel_.send(leader, client::Channel::General, call->request, optionsFor<Request>(call->until - loop_.now()),
                 lifetime_.guard([this, call](Result<typename Request::Response> response) {
-                  if (!response) return again(call);
+                  if (!response) {
+                    again(call);
+                    return;
+                  }
                   deliver(call, *std::move(response));
                 }));
 }
@@ -183,19 +228,33 @@ void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Req
   auto envelope = server::wrapRequest(call->origin->client, protocol::asMessage(call->request));
   // The controller would close the connection, which other requests share.
   if (!envelope ||
-      envelope->requestData.size() + envelope->requestPrincipal.value_or(Buffer()).size() + kEnvelopeBytes > maxFrame_)
-    return giveUp(std::move(call), ErrorCode::InvalidRequest);
+      envelope->requestData.size() + envelope->requestPrincipal.value_or(Buffer()).size() + kEnvelopeBytes >
+          maxFrame_) {
+    giveUp(std::move(call), ErrorCode::InvalidRequest);
+    return;
+  }
   const auto onResponse = [this, call](const Result<protocol::EnvelopeResponse>& wrapped) {
     const Origin<Request>& origin = *call->origin;
-    if (!wrapped && wrapped.error().code() == ErrorCode::UnsupportedVersion)  // the controller has no Envelope
-      return origin.serveAsBroker(origin.client, std::move(call->request), std::move(call->done));
-    if (!wrapped || wrapped->errorCode == ErrorCode::NotController) return again(call);
+    if (!wrapped && wrapped.error().code() == ErrorCode::UnsupportedVersion) {  // the controller has no Envelope
+      origin.serveAsBroker(origin.client, std::move(call->request), std::move(call->done));
+      return;
+    }
+    if (!wrapped || wrapped->errorCode == ErrorCode::NotController) {
+      again(call);
+      return;
+    }
     typename Request::Response response;
     const Status read = server::unwrapResponse(origin.client, *wrapped, {&response, &Request::Response::kInfo});
-    if (read) return deliver(call, std::move(response));
+    if (read) {
+      deliver(call, std::move(response));
+      return;
+    }
     const bool isUnsupported = wrapped->errorCode == ErrorCode::UnsupportedVersion;
     call->firstRefusal = std::min(call->firstRefusal, loop_.now());
-    if (!isUnsupported && loop_.now() < call->firstRefusal + kMaxRefusalTime) return again(call);
+    if (!isUnsupported && loop_.now() < call->firstRefusal + kMaxRefusalTime) {
+      again(call);
+      return;
+    }
     log_.warn("the controller did not accept a forwarded {} request: {}", protocol::apiInfo(Request::kApiKey).name,
               read.error().message());
     // An authorization error concerns this broker, not its client.
@@ -220,8 +279,14 @@ void ControllerProxy::again(std::shared_ptr<Call<Request>> call) {
 
 template <class Request>
 void ControllerProxy::deliver(std::shared_ptr<Call<Request>> call, typename Request::Response response) {
-  if (isNotController(response)) return again(std::move(call));
-  if (isSeen(call->request, response, image_())) return call->done(std::move(response));
+  if (isNotController(response)) {
+    again(std::move(call));
+    return;
+  }
+  if (isSeen(call->request, response, image_())) {
+    call->done(std::move(response));
+    return;
+  }
   const auto held = std::make_shared<typename Request::Response>(std::move(response));
   wait({.isSeen = [call, held](const image::ClusterImage& image) { return isSeen(call->request, *held, image); },
         .respond = [call, held] { call->done(std::move(*held)); },
@@ -264,29 +329,12 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
   protocol::DescribeQuorumRequest request;
   request.topics.emplace_back().topicName = raft::kMetadataTopic;
   request.topics.back().partitions.emplace_back();
+  auto respond = std::make_unique<controller::Done<controller::QuorumDescription>>(std::move(done));
+  auto onResponse = [respond = std::move(respond)](const Result<protocol::DescribeQuorumResponse>& response) {
+    (*respond)(quorumOf(response));
+  };
   channel_.send(leader, client::Channel::General, std::move(request), {.timeout = std::chrono::seconds(2)},
-                lifetime_.guard([done = std::make_unique<controller::Done<controller::QuorumDescription>>(
-                                     std::move(done))](const Result<protocol::DescribeQuorumResponse>& response) {
-                  controller::QuorumDescription quorum{.error = ErrorCode::NotLeaderOrFollower};
-                  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) {
-                    (*done)(std::move(quorum));
-                    return;
-                  }
-                  const auto& described = response->topics[0].partitions[0];
-                  quorum.error = described.errorCode;
-                  quorum.leaderId = described.leaderId;
-                  quorum.epoch = described.leaderEpoch;
-                  quorum.highWatermark = described.highWatermark;
-                  const auto take = [](const auto& from, auto& to) {
-                    for (const auto& state : from)
-                      to.push_back({state.replicaId, state.replicaDirectoryId, state.logEndOffset,
-                                    state.lastFetchTimestamp, state.lastCaughtUpTimestamp});
-                  };
-                  take(described.currentVoters, quorum.voters);
-                  take(described.observers, quorum.observers);
-                  quorum.nodes = response->nodes;
-                  (*done)(std::move(quorum));
-                }));
+                lifetime_.guard(std::move(onResponse)));
 }
 
 }  // namespace klamm::broker

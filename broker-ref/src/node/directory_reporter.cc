@@ -1,5 +1,6 @@
 #include "node/directory_reporter.h"
 
+#include "base/check.h"
 #include "controller/replication_control.h"
 
 namespace klamm::broker {
@@ -20,6 +21,7 @@ void DirectoryReporter::close() {
 }
 
 void DirectoryReporter::send() {
+  KLAMM_CHECK(inFlight_.empty());
   if (brokerEpoch_ < 0) {
     timer_.setAfter(kRetryDelay);
     return;

@@ -28,8 +28,8 @@ bool LogDirectories::omitFailed(std::vector<std::string>& directories, const std
   for (const DiskFailures::Failure& failed : failures_.take()) {
     const auto isAbove = [&](const std::string& directory) { return (failed.path + "/").starts_with(directory + "/"); };
     if (isAbove(metadataPath)) return false;
-    if (std::erase_if(directories, isAbove) > 0)
-      options_.log.error("a log directory is offline: {}", failed.error.context());
+    const std::size_t omitted = std::erase_if(directories, isAbove);
+    if (omitted > 0) options_.log.error("a log directory is offline: {}", failed.error.context());
   }
   return directories.size() < before && !directories.empty();
 }

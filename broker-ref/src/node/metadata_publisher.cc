@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "controller/effective_config.h"
 #include "coordinator/group_coordinator.h"
 #include "coordinator/transaction_coordinator.h"
@@ -34,7 +35,9 @@ void MetadataPublisher::openAll() {
 
 void MetadataPublisher::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta, Done done) {
   if (closed_) return;
-  if (!std::exchange(hasPublished_, true) || !delta.changedConfigs.empty()) {
+  const bool isFirst = !hasPublished_;
+  hasPublished_ = true;
+  if (isFirst || !delta.changedConfigs.empty()) {
     context_.replicas.leaderThrottle().configure(*image, context_.config, context_.nodeId);
     context_.replicas.followerThrottle().configure(*image, context_.config, context_.nodeId);
     const controller::ConfigView view(context_.config, *image, context_.nodeId);
@@ -73,10 +76,11 @@ void MetadataPublisher::work() {
       finish(std::move(finished));
       continue;
     }
-    if (std::exchange(madeProgress, true) && context_.loop.now() >= until) {
+    if (madeProgress && context_.loop.now() >= until) {
       workLater();
       break;
     }
+    madeProgress = true;
     Topic& topic = change.topics.front();
     if (topic.next == 0 && !topic.removed) topic.config = partitions_.configOf(*change.image, topic.topic->name);
     if (topic.reconfigured) context_.replicas.setConfig(topic.topic->name, topic.config);
@@ -89,6 +93,7 @@ void MetadataPublisher::work() {
 }
 
 void MetadataPublisher::workLater() {
+  KLAMM_CHECK(!waiting_);
   waiting_ = true;
   (void)context_.loop.post(lifetime_.guard([this] {
     waiting_ = false;
@@ -97,7 +102,9 @@ void MetadataPublisher::workLater() {
 }
 
 void MetadataPublisher::step(Topic& topic) {
-  const TopicPartition partition{topic.topic->name, static_cast<std::int32_t>(topic.next++)};
+  KLAMM_CHECK(topic.next < topic.topic->partitions.size());
+  const TopicPartition partition{topic.topic->name, static_cast<std::int32_t>(topic.next)};
+  ++topic.next;
   if (topic.removed) {
     partitions_.remove(partition);
     return;
@@ -113,6 +120,7 @@ void MetadataPublisher::step(Topic& topic) {
 
 /// After a crash, a recreated topic must not pick up the checkpoint entries of the deleted one.
 void MetadataPublisher::saveCheckpoints() {
+  KLAMM_CHECK(!waiting_);
   waiting_ = true;
   context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] {
     waiting_ = false;

@@ -36,7 +36,7 @@ void PartitionOpener::openAll() {
   for (const auto& topic : image.topics()) {
     const log::LogConfig config = configOf(image, topic->name);
     for (std::int32_t p = 0; p < std::ssize(topic->partitions); ++p) {
-      apply(*topic, p, config, true);
+      apply(*topic, p, config, /*mayPostpone=*/true);
       if (context_.logs.hasStaleCheckpoint({topic->name, p})) postponed.emplace_back(topic.get(), p);
       hasShrunk |= context_.logs.checkpointsPassLogEnd({topic->name, p});
     }
@@ -63,13 +63,16 @@ void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, cons
   const Status applied = context_.replicas.apply(assignment, config, mayPostpone);
   if (applied) {
     reportDirectory(assignment);
-    if (offline_.erase(assignment.partition) > 0)
-      context_.log.info("{} is online again", assignment.partition.toString());
+    const bool wasOffline = offline_.erase(assignment.partition) > 0;
+    if (wasOffline) context_.log.info("{} is online again", assignment.partition.toString());
     return;
   }
   // Do not retry after corruption: it is permanent, and each attempt could read a gigabyte.
   const bool isRetriableFailure = applied.error().code() != ErrorCode::CorruptMessage;
-  if (isRetriableFailure && !offline_.insert(assignment.partition).second) return;
+  if (isRetriableFailure) {
+    const bool isNew = offline_.insert(assignment.partition).second;
+    if (!isNew) return;
+  }
   context_.log.error("{} is offline: {}", assignment.partition.toString(), applied.error().message());
   if (isRetriableFailure)
     retryLater();
@@ -136,10 +139,11 @@ void PartitionOpener::retryOffline() {
   const TimePoint until = context_.loop.now() + TimeSlicer::kSlice;
   bool madeProgress = false;
   for (auto next = offline_.upper_bound(retried_); next != offline_.end(); next = offline_.upper_bound(retried_)) {
-    if (std::exchange(madeProgress, true) && context_.loop.now() >= until) {
+    if (madeProgress && context_.loop.now() >= until) {
       retrySoon();
       return;
     }
+    madeProgress = true;
     retried_ = *next;
     const image::TopicImage* topic = image->topic(retried_.topic);
     if (topic == nullptr || static_cast<std::size_t>(retried_.partition) >= topic->partitions.size())

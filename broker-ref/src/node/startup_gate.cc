@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "controller/configs_control.h"
 #include "image/acl_image.h"
 #include "log/log_manager.h"
@@ -17,7 +18,9 @@ constexpr auto kMaxReportWait = std::chrono::seconds(5);
 
 void StartupGate::openNow() {
   openPartitions();
-  isLive_ = hasCaughtUp_ = isPublishing_ = true;
+  isPublishing_ = true;
+  hasCaughtUp_ = true;
+  isLive_ = true;
 }
 
 /// Skips images from before this process registered. Such an image could be older than the partition directories, so a
@@ -63,6 +66,7 @@ void StartupGate::imageApplied(BrokerLifecycle& lifecycle) {
 
 /// The broker has read the metadata up to its registration, so any directory that is still unknown belongs to no topic.
 void StartupGate::becomeLive() {
+  KLAMM_CHECK(isPublishing_ && hasCaughtUp_);  // the ports open before the metadata lists the broker
   isLive_ = true;
   openPartitions();
   options_.context.log.info("broker {} is live", options_.context.nodeId);

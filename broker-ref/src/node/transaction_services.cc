@@ -61,11 +61,15 @@ void TransactionServices::sendOn(client::Channel channel, std::int32_t broker, R
                                  Done<typename Request::Response> done) {
   using Response = typename Request::Response;
   if (broker == options_.brokerId) {
-    return handlers::serveLocally({*options_.context, self_}, std::move(request),
-                                  [done = std::move(done)](Response response) { done(std::move(response)); });
+    handlers::serveLocally({*options_.context, self_}, std::move(request),
+                           [done = std::move(done)](Response response) { done(std::move(response)); });
+    return;
   }
   PeerClient* peers = options_.peers;
-  if (peers == nullptr || peers->addressOf(broker) == nullptr) return done(fail(ErrorCode::BrokerNotAvailable));
+  if (peers == nullptr || peers->addressOf(broker) == nullptr) {
+    done(fail(ErrorCode::BrokerNotAvailable));
+    return;
+  }
   peers->send(broker, channel, std::move(request), {.timeout = kPeerTimeout}, lifetime_.guard(std::move(done)));
 }
 

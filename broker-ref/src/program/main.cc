@@ -100,13 +100,18 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
   }
 }
 
+[[nodiscard]] const char* levelName(klamm::LogLevel level) {
+  if (level == klamm::LogLevel::Debug) return "debug";
+  if (level == klamm::LogLevel::Info) return "info";
+  if (level == klamm::LogLevel::Warn) return "warning";
+  return "error";
+}
+
 /// Returns a log that prefixes each line with the local time: "[2026-01-31 12:00:00.123] info text".
 [[nodiscard]] klamm::Log logTo(klamm::broker::AsyncLog& lines, const std::string& prefix) {
   return klamm::Log([&lines, prefix](klamm::LogLevel level, std::string_view line) {
-    using enum klamm::LogLevel;
     const std::string time = klamm::localTimeText(klamm::systemClock().wallMillis());
-    const char* const name = level == Debug ? "debug" : level == Info ? "info" : level == Warn ? "warning" : "error";
-    lines.write(level, fmt::format("[{}] {} {}{}", time, name, prefix, line));
+    lines.write(level, fmt::format("[{}] {} {}{}", time, levelName(level), prefix, line));
   });
 }
 
@@ -119,8 +124,10 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     return klamm::fail(klamm::hideExpanded(before.entries(), old.error()));
   std::vector<std::string_view> dropped;
   for (const std::string_view key :
-       {"listeners", "advertised.listeners", "inter.broker.listener.name", "security.inter.broker.protocol"})
-    if (std::erase_if(entries, [key](const auto& entry) { return entry.first == key; }) > 0) dropped.push_back(key);
+       {"listeners", "advertised.listeners", "inter.broker.listener.name", "security.inter.broker.protocol"}) {
+    const std::size_t erased = std::erase_if(entries, [key](const auto& entry) { return entry.first == key; });
+    if (erased > 0) dropped.push_back(key);
+  }
   if (!dropped.empty()) warnings.push_back(fmt::format("--port replaces these settings: {}", fmt::join(dropped, ", ")));
   entries.emplace_back("listeners", fmt::format("PLAINTEXT://localhost:{}", port));
   entries.emplace_back("advertised.listeners", fmt::format("PLAINTEXT://:{}", port));  // the address, not the name

@@ -54,8 +54,10 @@ class StateReader : public std::enable_shared_from_this<StateReader> {
 [[nodiscard]] prometheus::ClientMetric::Histogram histogramOf(const RequestMetrics::Totals& totals) {
   prometheus::ClientMetric::Histogram histogram{totals.requests, totals.seconds, {}};
   std::uint64_t count = 0;
-  for (std::size_t i = 0; i < RequestMetrics::kBounds.size(); ++i)
-    histogram.bucket.push_back({count += totals.buckets[i], RequestMetrics::kBounds[i]});
+  for (std::size_t i = 0; i < RequestMetrics::kBounds.size(); ++i) {
+    count += totals.buckets[i];
+    histogram.bucket.push_back({count, RequestMetrics::kBounds[i]});
+  }
   histogram.bucket.push_back({totals.requests, std::numeric_limits<double>::infinity()});
   return histogram;
 }

@@ -56,7 +56,10 @@ void CertificateReloader::add(const std::string& listener, std::shared_ptr<const
 Status CertificateReloader::check(const Changes& changes, bool replacesAll) const {
   image::ConfigMap after = stored_ ? *stored_ : image::ConfigMap();
   std::set<std::string> changed = listenersIn(changes);
-  if (replacesAll) changed.merge(listenersIn(std::exchange(after, {})));
+  if (replacesAll) {
+    changed.merge(listenersIn(after));
+    after.clear();
+  }
   for (const auto& [key, value] : changes) {
     after.erase(key);
     if (value) after.emplace(key, *value);
@@ -77,9 +80,8 @@ Status CertificateReloader::check(const Changes& changes, bool replacesAll) cons
 Status CertificateReloader::checkPeers(const std::string& listener, const Contexts& next) const {
   if (!next.server || !next.client) return {};
   const Contexts& current = listeners_.at(listener);
-  const Status works = net::TlsEngine::tryHandshake(current.client, next.server).and_then([&] {
-    return net::TlsEngine::tryHandshake(next.client, current.server);
-  });
+  Status works = net::TlsEngine::tryHandshake(current.client, next.server);
+  if (works) works = net::TlsEngine::tryHandshake(next.client, current.server);
   if (works) return {};
   return refuseStores(
       listener, "brokers with the old and the new stores could not connect to each other: " + works.error().context());
@@ -97,7 +99,12 @@ void CertificateReloader::apply(const image::ClusterImage& image, std::int32_t n
     const Result<Contexts> next = load(listener, image.configs(self));
     // New settings have passed check(). With the old ones, the files may hold what it has refused.
     const bool isUnchecked = next && before && storesOf(listener, *before) == storesOf(listener, image.configs(self));
-    if (const Status usable = isUnchecked ? checkPeers(listener, *next) : next.map([](const auto&) {}); !usable) {
+    Status usable;
+    if (!next)
+      usable = fail(next.error());
+    else if (isUnchecked)
+      usable = checkPeers(listener, *next);
+    if (!usable) {
       log_.error("keeping the old certificates of {}", usable.error().context());
       continue;
     }

@@ -2,11 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/peer_text.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/field_versions.h"
 #include "server/api_versions.h"
+#include "server/client_quota_manager.h"
 #include "server/request_hook.h"
 #include "server/request_metrics.h"
 #include "server/server.h"
@@ -86,7 +90,8 @@ class ClientConnection::Target final : public FrameTarget {
 
   void admitNextProduce() override {
     const auto owner = owner_.lock();
-    if (owner == nullptr || std::exchange(hasAdmitted_, true)) return;
+    if (owner == nullptr || hasAdmitted_) return;
+    hasAdmitted_ = true;
     if (place_ == nullptr) place_ = &owner->queued_.emplace_back();
     owner->requestDone();
   }
@@ -112,6 +117,7 @@ class ClientConnection::Target final : public FrameTarget {
       const auto owner = weak.lock();
       if (owner == nullptr) return;
       if (place != nullptr) {
+        KLAMM_CHECK(!place->has_value());  // a request gets one response
         *place = std::move(frame);
         owner->sendQueuedSoon();
       }
@@ -183,7 +189,8 @@ void ClientConnection::onFrame(net::Connection& connection, Buffer frame) {
   serving_ = false;
   if (connection.isClosed() || server_ == nullptr) return;
   spentInTurn_ += loop.now() - received_;
-  if (++servedInTurn_ >= kRequestsPerTurn || spentInTurn_ >= kTimePerTurn) endTurn();
+  ++servedInTurn_;
+  if (servedInTurn_ >= kRequestsPerTurn || spentInTurn_ >= kTimePerTurn) endTurn();
   if (!mayKeepReading(connection)) {
     paused_ = true;
     connection.pauseReading();
@@ -279,16 +286,23 @@ bool ClientConnection::authenticate(net::Connection& connection, const Buffer& f
 /// The delay slows down guessing. The request stays pending, so nothing more is read.
 void ClientConnection::refuseLater(BufferChain response, Error failure) {
   net::Loop& loop = server_->transport_.loop();
-  const auto refusal = std::make_shared<std::pair<BufferChain, Error>>(std::move(response), std::move(failure));
+  struct Refusal {
+    BufferChain response;
+    Error failure;
+  };
+  const auto refusal = std::make_shared<Refusal>(Refusal{std::move(response), std::move(failure)});
   loop.schedule(loop.now() + server_->options_.limits.failureDelay, [weak = connection_, refusal, &loop] {
     const auto connection = weak.lock();
     if (connection == nullptr) return;
-    if (!refusal->first.empty()) (void)connection->send(std::move(refusal->first));
-    connection->closeWhenSent(std::move(refusal->second), loop.now() + kTimeToRefuse);
+    if (!refusal->response.empty()) (void)connection->send(std::move(refusal->response));
+    connection->closeWhenSent(std::move(refusal->failure), loop.now() + kTimeToRefuse);
   });
 }
 
 void ClientConnection::serveRequest(net::Connection& connection, const protocol::RequestFrame& request) {
+  // Only ApiVersions is served without a login.
+  KLAMM_CHECK(stage_ == Stage::Ready ||
+              protocol::ApiKey{request.header.requestApiKey} == protocol::ApiKey::ApiVersions);
   const HandlerEntry* handler = request.api == nullptr ? nullptr : server_->handlers_.find(request.api->key);
   if (handler == nullptr) {
     serveWithoutHandler(connection, request);
@@ -393,7 +407,8 @@ void ClientConnection::requestDone() {
 
 /// One advance of the high watermark can complete several requests. This sends their responses in one write.
 void ClientConnection::sendQueuedSoon() {
-  if (server_ == nullptr || std::exchange(isSendPosted_, true)) return;
+  if (server_ == nullptr || isSendPosted_) return;
+  isSendPosted_ = true;
   (void)server_->transport_.loop().post([weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->sendQueued();
   });
@@ -404,7 +419,10 @@ void ClientConnection::sendQueued() {
   const auto connection = connection_.lock();
   if (connection == nullptr || connection->isClosed()) return;
   BufferChain ready;
-  for (; !queued_.empty() && queued_.front(); queued_.pop_front()) ready.add(*queued_.front());
+  while (!queued_.empty() && queued_.front()) {
+    ready.add(*queued_.front());
+    queued_.pop_front();
+  }
   if (!ready.empty()) (void)connection->send(std::move(ready));
   if (queued_.empty() && !deferred_.empty()) onFrame(*connection, std::exchange(deferred_, {}));
   continueReading();
@@ -422,7 +440,9 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
   sasl_.reset();  // the server owns its mechanisms
   server->forget(*this, ip_);
   if (auto ended = std::exchange(clientEnded_, {})) ended();
-  if (const auto closed = std::move(*std::exchange(whenClosed_, {})); closed) closed();
+  const std::function<void()> closed = std::move(*whenClosed_);
+  whenClosed_.reset();  // the callback must find the requests' weak pointers expired
+  if (closed) closed();
 }
 
 void ClientConnection::checkIdle(TimePoint now) {
@@ -467,6 +487,51 @@ void ClientConnection::requireBroker(std::string excess, Millis delay) {
 
 void ClientConnection::closeAsExcess() {
   if (const auto connection = connection_.lock()) connection->close(Error(ErrorCode::PolicyViolation, excess_));
+}
+
+/// Logins and the traffic between brokers are exempt from the request quota.
+bool ClientConnection::hasRequestQuota(const RequestContext& request) const {
+  const ClientQuotaManager* quotas = server_ == nullptr ? nullptr : server_->quotas_;
+  if (quotas == nullptr || !quotas->isEnabled(QuotaType::Request) || stage_ != Stage::Ready) return false;
+  return !server_->isPeer(listener_, request.clientId) ||
+         !request.holds(Operation::ClusterAction, ResourceType::Cluster, image::kClusterName);
+}
+
+Millis ClientConnection::requestThrottle(const RequestContext& request) const {
+  return hasRequestQuota(request) ? server_->quotas_->throttleTime(QuotaType::Request, request, received_) : Millis(0);
+}
+
+void ClientConnection::chargeRequestTime(const RequestContext& request) const {
+  if (!hasRequestQuota(request)) return;
+  const TimePoint now = server_->transport_.loop().now();
+  const std::chrono::duration<double, std::centi> percent = now - request.received;
+  server_->quotas_->record(QuotaType::Request, request, percent.count(), now);
+}
+
+void ClientConnection::throttleFor(Millis time) {
+  const auto connection = connection_.lock();
+  if (server_ == nullptr || connection == nullptr) return;
+  throttledUntil_ = std::max(throttledUntil_, server_->transport_.loop().now() + time);
+  throttle_.setAt(throttledUntil_);
+  paused_ = true;
+  connection->pauseReading();
+}
+
+void ClientConnection::endThrottle() {
+  if (awaitsBroker_) {
+    closeAsExcess();
+    return;
+  }
+  continueReading();
+}
+
+/// A client that is refused at once would reconnect at once.
+void ClientConnection::refuse() {
+  if (throttledUntil_ <= received_) {
+    closeAsExcess();
+    return;
+  }
+  throttle_.setAt(throttledUntil_);
 }
 
 }  // namespace klamm::broker::server

@@ -83,7 +83,6 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   [[nodiscard]] bool mayKeepReading(const net::Connection& connection) const;
   void continueReading();
 
-  // Defined in client_connection_quotas.cc.
   [[nodiscard]] bool hasRequestQuota(const RequestContext& request) const;
   [[nodiscard]] Millis requestThrottle(const RequestContext& request) const;
   void chargeRequestTime(const RequestContext& request) const;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/check.h"
 #include "work/ip_address.h"
 
 namespace klamm::broker::server {
@@ -53,7 +54,8 @@ ClientQuotaManager::ClientQuotaManager(const config::BrokerConfig& config)
 }
 
 void ClientQuotaManager::update(const std::shared_ptr<const image::ClientQuotas>& quotas) {
-  if (std::exchange(quotas_, quotas) == quotas) return;
+  if (quotas_ == quotas) return;
+  quotas_ = quotas;
   for (Limits& limits : limits_) limits = {limits.key, limits.burst};
   if (quotas == nullptr) {
     evict(TimePoint::max());
@@ -107,11 +109,12 @@ ClientQuotaManager::Bucket& ClientQuotaManager::bucketOf(QuotaType type, std::st
   } else {
     bytes_ += kBucketBytes + key_.size();
     evict(now);
-    buckets_.push_back({key_, clientId.empty()});
+    buckets_.push_back({.key = key_, .isOfUser = clientId.empty()});
     byKey_.emplace(buckets_.back().key, std::prev(buckets_.end()));
   }
   Bucket& bucket = buckets_.back();
-  if (std::exchange(bucket.rate, rate) != rate || bucket.fullAt < now) bucket.fullAt = now;
+  if (bucket.rate != rate || bucket.fullAt < now) bucket.fullAt = now;
+  bucket.rate = rate;
   return bucket;
 }
 
@@ -122,7 +125,9 @@ void ClientQuotaManager::evict(TimePoint now) {
       buckets_.splice(buckets_.end(), buckets_, buckets_.begin());
       continue;
     }
-    bytes_ -= kBucketBytes + buckets_.front().key.size();
+    const std::size_t size = kBucketBytes + buckets_.front().key.size();
+    KLAMM_CHECK(size <= bytes_);
+    bytes_ -= size;
     byKey_.erase(buckets_.front().key);
     buckets_.pop_front();
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "server/client_connection.h"
 #include "server/client_quota_manager.h"
 
@@ -49,7 +50,10 @@ std::string ConnectionCounts::admit(const std::string& ip, bool ignoresTotal) {
 void ConnectionCounts::leave(const std::string& ip) {
   const auto found = perIp_.find(ip);
   if (found == perIp_.end()) return;
-  if (--found->second == 0) perIp_.erase(found);
+  std::uint64_t& count = found->second;
+  KLAMM_CHECK(count > 0 && count <= total_);
+  --count;
+  if (count == 0) perIp_.erase(found);
   --total_;
 }
 
@@ -144,8 +148,11 @@ std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig&
   const std::string& ip = connection->remote().host;
   const bool isForPeers = listener.name == options_.peerListener;
   const Millis delay = quotas_ == nullptr ? Millis(0) : quotas_->admitConnection(ip, transport_.loop().now());
-  std::string excess = delay > Millis(0) ? "this address has exceeded its connection_creation_rate"
-                                         : counts_.admit(ip, isForPeers && options_.listeners.size() > 1);
+  std::string excess;
+  if (delay > Millis(0))
+    excess = "this address has exceeded its connection_creation_rate";
+  else
+    excess = counts_.admit(ip, /*ignoresTotal=*/isForPeers && options_.listeners.size() > 1);
   if (!excess.empty() && !isForPeers && delay == Millis(0)) {
     const ServedClient served(ip);
     log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, excess);
@@ -164,7 +171,8 @@ void Server::awaitIdentity(ClientConnection& connection, std::string excess, Mil
   connection.requireBroker(std::move(excess), delay);
   unidentified_.insert(connection.number);
   if (unidentified_.size() <= kMaxUnidentified) return;
-  const auto oldest = connections_.find(unidentified_.extract(unidentified_.begin()).value());
+  const auto oldest = connections_.find(*unidentified_.begin());
+  unidentified_.erase(unidentified_.begin());
   if (oldest == connections_.end()) return;
   if (const auto silent = oldest->second.lock()) silent->closeAsExcess();
 }

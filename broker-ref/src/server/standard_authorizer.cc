@@ -60,7 +60,9 @@ class Verdict {
   /// Takes in every pattern that covers the resource. If `kind` is Prefixed, `name` stands for all names that start
   /// with it, which a literal pattern does not cover.
   void consult(const AclImage& acls, ResourceType type, std::string_view name, PatternType kind) {
-    isCovered = isAllowed = isDenied = false;
+    isCovered = false;
+    isAllowed = false;
+    isDenied = false;
     if (kind == PatternType::Literal) add(acls.of(type, PatternType::Literal, name));
     add(acls.of(type, PatternType::Literal, image::kWildcard));
     for (auto range = acls.ofLongestPrefix(type, name); !range.empty();) {
@@ -81,8 +83,13 @@ class Verdict {
     for (const std::string_view wanted : {principal(), kEveryUser}) {
       auto acl = std::partition_point(pattern.begin(), pattern.end(),
                                       [&](const auto& one) { return one->principal < wanted; });
-      for (; acl != pattern.end() && (*acl)->principal == wanted; ++acl)
-        if (applies(**acl)) ((*acl)->permission == Permission::Allow ? isAllowed : isDenied) = true;
+      for (; acl != pattern.end() && (*acl)->principal == wanted; ++acl) {
+        if (!applies(**acl)) continue;
+        if ((*acl)->permission == Permission::Allow)
+          isAllowed = true;
+        else
+          isDenied = true;
+      }
     }
   }
 

@@ -24,7 +24,9 @@ class Deferred {
   }
   /// Runs the function at `when`, unless its timer is already set to an earlier time.
   void runBy(TimePoint when) {
-    if (!timer_.isSet() || when < due_) timer_.setAt(due_ = when);
+    if (timer_.isSet() && due_ <= when) return;
+    due_ = when;
+    timer_.setAt(when);
   }
   void cancelTimer() { timer_.cancel(); }
 

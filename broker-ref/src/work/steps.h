@@ -20,7 +20,7 @@ namespace klamm::broker {
 ///       reply(response);
 ///     }
 ///
-///     slices.run(describe(std::move(request), std::move(reply)));
+///     slicer.run(describe(std::move(request), std::move(reply)));
 ///
 /// Nothing runs before the first call. Only the owner can resume or destroy the coroutine, because `co_await` does not
 /// compile. Destroying it midway destroys its parameters and variables.

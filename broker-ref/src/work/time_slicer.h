@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/lifetime.h"
 #include "base/make_derived.h"
@@ -17,7 +18,7 @@ namespace klamm::broker {
 
 /// Runs work in steps, so that a request with 100,000 entries does not delay other clients.
 ///
-///     slices.run([call = std::move(call)]() mutable { return call.step(); });   // true: call again
+///     slicer.run([call = std::move(call)]() mutable { return call.step(); });   // true: call again
 ///
 ///     round of the loop:   | sockets, timers | A A A A B B B B A A |   queued operations take turns and share
 ///     next round:          | sockets, timers | B B B B A A A A B   |   one slice
@@ -84,6 +85,7 @@ class TimeSlicer {
   }
 
   void work() {
+    KLAMM_CHECK(!closed_ || waiting_.empty());
     TimePoint now = loop_.now();
     const TimePoint until = now + kSlice;
     while (!waiting_.empty() && now < until) {

@@ -23,7 +23,11 @@ class TopicCursor {
     auto& topic = topics[topic_];
     if (partition_ == 0) begin(topic);
     auto& partitions = std::invoke(partitionsOf, topic);
-    if (partition_ < partitions.size()) each(topic, partitions[partition_++]);
+    if (partition_ < partitions.size()) {
+      auto& partition = partitions[partition_];
+      ++partition_;
+      each(topic, partition);
+    }
     if (partition_ >= partitions.size()) {
       ++topic_;
       partition_ = 0;

@@ -309,11 +309,12 @@ TEST(Journal, NeedsAFaultPort) { EXPECT_THROW((void)Embedded::start().requests()
 
 TEST(Journal, ReportsAnOverflowAndLeavesOutTopicsThatDoNotFit) {
   const auto journal = std::make_unique<faults::Journal>();
-  for (std::uint64_t i = 0; i <= faults::Journal::kCapacity; ++i) journal->add(ApiKey::Fetch, 1, {"", "", "", ""});
+  for (std::uint64_t i = 0; i <= faults::Journal::kCapacity; ++i) journal->add({.api = ApiKey::Fetch, .node = 1});
   EXPECT_EQ(journal->print(0, ApiKey::Produce), "{\"lost\":1}\n");
   EXPECT_EQ(journal->print(1, ApiKey::Produce), "");
   const std::string huge(30000, 'x');
-  journal->add(ApiKey::Produce, 1, {huge, huge, huge, "", "short", huge});
+  journal->add(
+      {.api = ApiKey::Produce, .node = 1, .clientId = huge, .group = huge, .detail = huge, .topics = {"short", huge}});
   journal->setError(2, ErrorCode::NotCoordinator);  // its entry has been reused
   EXPECT_TRUE(journal->print(2, ApiKey::Produce).ends_with("[\"short\"],\"error\":\"\"}\n"));
 }
