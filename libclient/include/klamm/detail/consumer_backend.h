@@ -66,7 +66,7 @@ struct PollOptions {
   RecordDecoder* decoder = nullptr;  ///< null if the records are decoded on access
   std::stop_token stop = {};
   /// Set by asyncPoll(). The records stay unfinished until the next poll, a commit or closeAsync(). If the result is
-  /// destroyed while its receipt is Unread, those calls first restore the positions.
+  /// destroyed while its read state is Unread, those calls first restore the positions.
   bool isAsync = false;
   Millis readyWithin = Millis::max();  ///< makes the descriptor readable after this time at the latest
   std::size_t maxRecords = SIZE_MAX;   ///< applies in addition to max.poll.records

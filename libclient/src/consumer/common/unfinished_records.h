@@ -17,7 +17,7 @@ class UnfinishedRecords {
  public:
   /// Returns true if all records are finished.
   [[nodiscard]] bool empty() const noexcept;
-  /// Remembers the result of a poll, and gives it a receipt.
+  /// Remembers the result of a poll, and gives it a read state.
   void track(detail::FetchedRecords& records);
   /// Returns true if the result still exists, but the application has not looked at it.
   [[nodiscard]] bool isUnread() const noexcept { return !runs_.empty() && *readState_ == detail::ReadState::Unread; }
