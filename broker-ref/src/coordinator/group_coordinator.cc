@@ -236,7 +236,10 @@ const std::string& idOf(const protocol::OffsetFetchRequest::OffsetFetchRequestGr
 
 template <class Part, class Group, class Query>
 void GroupCoordinator::queryEach(std::vector<Group> groups, Respond<std::vector<Part>> respond, Query query) {
-  if (groups.empty()) return respond({});
+  if (groups.empty()) {
+    respond({});
+    return;
+  }
   struct Queries {
     std::vector<Group> groups;
     Query query;

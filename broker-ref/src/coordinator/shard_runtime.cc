@@ -244,7 +244,8 @@ void ShardRuntime<Shard>::elect() {
   const auto start = writer_.logStartOffset(partition_);
   if (!start) {
     recordLoadFailure(start.error());
-    return stop(ErrorCode::NotCoordinator);
+    stop(ErrorCode::NotCoordinator);
+    return;
   }
   loadOffset_ = *start;
 }

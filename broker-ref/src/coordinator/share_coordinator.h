@@ -28,7 +28,10 @@ class ShareCoordinator {
   void serve(const ShareKey& key, StateEntries<Request> entries, Respond<StateResults<Request>> respond) {
     ShardRuntime<ShareShard>* runtime = nullptr;
     const ErrorCode error = host_.find(key.toString(), runtime);
-    if (error != ErrorCode::None) return respond({.errorCode = error});
+    if (error != ErrorCode::None) {
+      respond({.errorCode = error});
+      return;
+    }
     host_.run(*runtime, [&](ShareShard& shard, Moment now) {
       ShareShard::ShardResult result;
       StateResults<Request> response = shard.handle(key, entries, now, result);

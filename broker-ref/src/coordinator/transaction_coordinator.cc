@@ -55,7 +55,10 @@ template <class Response, class Handler>
 void TransactionCoordinator::runOnShard(const std::string& id, Respond<Response> respond, Handler handler) {
   Runtime* runtime = nullptr;
   const ErrorCode error = id.empty() ? ErrorCode::InvalidRequest : host_.find(id, runtime);
-  if (error != ErrorCode::None) return respond({error});
+  if (error != ErrorCode::None) {
+    respond({error});
+    return;
+  }
   host_.run(*runtime, [&](TransactionShard& shard, Moment now) {
     TransactionShard::ShardResult result;
     Response response = handler(shard, now, result);

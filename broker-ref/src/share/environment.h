@@ -36,8 +36,10 @@ struct Environment {
   /// Sends to another broker. `done` gets a Result once, within a bounded time, and possibly before the call returns.
   template <class Request, class Done>
   void send(std::int32_t broker, client::Channel channel, Request request, Done done) const {
-    if (peers == nullptr || peers->addressOf(broker) == nullptr)
-      return done(Result<typename Request::Response>(fail(ErrorCode::LeaderNotAvailable)));
+    if (peers == nullptr || peers->addressOf(broker) == nullptr) {
+      done(Result<typename Request::Response>(fail(ErrorCode::LeaderNotAvailable)));
+      return;
+    }
     const Millis timeout(config.number("share.coordinator.write.timeout.ms") + 2'000);  // the peer waits for followers
     peers->send(broker, channel, std::move(request), {.timeout = timeout}, std::move(done));
   }

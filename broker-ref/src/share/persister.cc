@@ -92,11 +92,17 @@ template <class Request>
 void StateRequestQueue<Request>::finish(const std::shared_ptr<Call>& call, const Outcome& outcome) {
   const ErrorCode error = outcome.errorCode;
   const bool isDeleted = environment_.image->topic(call->key.partition.topic) == nullptr;
-  if (!isRetriable(error) || error == ErrorCode::FencedLeaderEpoch || isDeleted) return call->done(outcome);
+  if (!isRetriable(error) || error == ErrorCode::FencedLeaderEpoch || isDeleted) {
+    call->done(outcome);
+    return;
+  }
   // An unanswered initialization may still arrive. Only an attempt with a new state epoch can fence it.
   const bool isUnsafe = std::is_same_v<Request, coordinator::InitializeState> && error == ErrorCode::NetworkException;
   const TimePoint next = environment_.loop.now() + kRetryDelay;
-  if (isUnsafe || next > call->deadline) return call->done({.errorCode = ErrorCode::CoordinatorNotAvailable});
+  if (isUnsafe || next > call->deadline) {
+    call->done({.errorCode = ErrorCode::CoordinatorNotAvailable});
+    return;
+  }
   queued_.emplace(next, call);
   flusher_.runBy(next);
 }

@@ -151,8 +151,10 @@ void ShareGroupService::finish(Job& job, const Status& status) {
 
 void ShareGroupService::describeOffsets(const ShareKey& key, const std::function<void(Offsets)>& done) {
   persister_.summaries.send(key, {}, [this, id = key.partition, done](const auto& state) {
-    if (state.errorCode != ErrorCode::None)
-      return done({.partitionIndex = id.index, .startOffset = -1, .lag = -1, .errorCode = state.errorCode});
+    if (state.errorCode != ErrorCode::None) {
+      done({.partitionIndex = id.index, .startOffset = -1, .lag = -1, .errorCode = state.errorCode});
+      return;
+    }
     const Offsets stored{
         .partitionIndex = id.index, .startOffset = state.startOffset, .leaderEpoch = state.leaderEpoch, .lag = -1};
     if (state.startOffset < 0 || state.deliveryCompleteCount < 0) {

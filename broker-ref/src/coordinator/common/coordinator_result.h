@@ -55,7 +55,10 @@ struct CoordinatorResult {
   /// Runs `next` once the records are replayed. If there are none, it runs at once and adds to this result.
   template <class Next>
   void andThen(Moment now, Next next) {
-    if (records.empty()) return next(*this, ErrorCode::None, now);
+    if (records.empty()) {
+      next(*this, ErrorCode::None, now);
+      return;
+    }
     then = std::move(next);
   }
 

@@ -311,7 +311,10 @@ void GroupShard::replayClassic(const GroupRecord& record) {
 template <class Type, class Epoch, class Member, class Record>
 void GroupShard::replayPart(const Record& record) {
   const std::string& groupId = record.group.text();
-  if (!record.isTombstone()) return groupFor<Type>(groupId).apply(record);
+  if (!record.isTombstone()) {
+    groupFor<Type>(groupId).apply(record);
+    return;
+  }
   Type* group = findGroup<Type>(groups_, groupId);
   if (group == nullptr) return;
   if (record.template is<Epoch>()) {
