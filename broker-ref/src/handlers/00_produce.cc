@@ -22,7 +22,7 @@
 #include "log/validator.h"
 #include "protocol/field_versions.h"
 #include "replica/replica_manager.h"
-#include "replica/transaction_gate.h"
+#include "replica/transaction_verifier.h"
 #include "server/client_quota_manager.h"
 #include "work/topic_cursor.h"
 

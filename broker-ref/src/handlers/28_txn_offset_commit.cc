@@ -11,7 +11,7 @@
 #include "handlers/offset_commit_operation.h"
 #include "handlers/transaction_request.h"
 #include "protocol/field_versions.h"
-#include "replica/transaction_gate.h"
+#include "replica/transaction_verifier.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/lifetime.h"
 #include "coordinator/transaction_coordinator.h"
 #include "handlers/broker_context.h"
-#include "replica/transaction_gate.h"
+#include "replica/transaction_verifier.h"
 #include "replication/peer_client.h"
 #include "server/request_context.h"
 

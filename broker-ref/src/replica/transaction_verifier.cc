@@ -1,4 +1,4 @@
-#include "replica/transaction_gate.h"
+#include "replica/transaction_verifier.h"
 
 #include <algorithm>
 #include <memory>
