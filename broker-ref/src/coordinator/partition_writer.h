@@ -36,7 +36,7 @@ class PartitionWriter {
   virtual ~PartitionWriter() = default;
 
   /// Appends one batch (its base offset and leader epoch are filled in); returns the offset after it. A failure means
-  /// that nothing was written. A batch needs a `guard` from the TransactionGate to open a transaction.
+  /// that nothing was written. A batch needs a `guard` from the TransactionVerifier to open a transaction.
   [[nodiscard]] virtual Result<std::int64_t> append(std::int32_t partition, const Buffer& batch,
                                                     std::uint64_t guard = 0) = 0;
 

@@ -134,7 +134,8 @@ void ExpirationRunner::startChecks(BrokerContext& broker) {
     log.expireProducers(std::chrono::duration_cast<Millis>(broker.clock.now().time_since_epoch()).count());
     if (broker.retention->check(*partition) && log.logStartOffset() == log.logEndOffset())
       (void)log.roll(broker.clock.wallMillis());  // housekeeping would do this some seconds later, and retries
-    if (broker.cleaner->hurry(*partition)) dirtyEnds_[name] = log.dirtySection(broker.clock.wallMillis()).endOffset;
+    if (broker.cleaner->skipBackoffIfDue(*partition))
+      dirtyEnds_[name] = log.dirtySection(broker.clock.wallMillis()).endOffset;
   }
 }
 
@@ -143,7 +144,8 @@ Status ExpirationRunner::finishChecks(BrokerContext& broker) const {
     if (hosted.runtime->shard().isExpiring()) return unfinished("committed offsets are still expiring");
   for (const auto& [name, end] : dirtyEnds_) {
     auto* partition = broker.replicas.find(name);
-    if (partition != nullptr && partition->log().firstDirtyOffset() < end && broker.cleaner->hurry(*partition))
+    if (partition != nullptr && partition->log().firstDirtyOffset() < end &&
+        broker.cleaner->skipBackoffIfDue(*partition))
       return unfinished(fmt::format("partition {} is still being compacted", name.toString()));
   }
   for (const DueOutcomes& due : dueOutcomes_) {

@@ -2,7 +2,7 @@
 // * Appends one batch per partition; each partition has its own outcome
 // * acks=0 gets no response. An error closes the connection, which is the only way to notify such a producer
 // * Only Kafka's own administration client may write to internal topics
-// * A transaction's first batch in a partition passes the TransactionGate
+// * A transaction's first batch in a partition passes the TransactionVerifier
 // * records = null is INVALID_RECORD (Apache Kafka never responds to it)
 // * A request over producer_byte_rate is appended, and then its connection is not read for the throttle time
 // Version notes:
@@ -131,8 +131,8 @@ bool isForbiddenTransaction(const Context& context, const ProduceRequest& reques
   return false;
 }
 
-/// Translates the TransactionGate's error into one that a producer using this version understands.
-log::AppendResult rejectionByGate(ErrorCode error, std::int16_t version) {
+/// Translates the TransactionVerifier's error into one that a producer using this version understands.
+log::AppendResult verificationFailure(ErrorCode error, std::int16_t version) {
   if (error == ErrorCode::TransactionAbortable && version < kFirstWithAbortable)
     return {.error = Error(ErrorCode::InvalidTxnState, "the partition was not added to the transaction"),
             .hasClientMessage = true};
@@ -218,24 +218,24 @@ class Appending {
     const TopicPartition where{topic_->name, data.index};
     const record::BatchHeader& header = batch->header();
     if (header.isTransactional() && header.hasProducerId() &&
-        !pending_->context.broker.transactionGate.isOpen(where, header.producerId, header.producerEpoch)) {
-      appendAfterGate(write, where, *batch, params);
+        !pending_->context.broker.transactionVerifier.isOpen(where, header.producerId, header.producerEpoch)) {
+      verifyAndAppend(write, where, *batch, params);
       return;
     }
     const bool isAppended = write.append(where, *batch, params);
     if (!isAppended) isAppended_ = false;
   }
 
-  void appendAfterGate(const Write& write, const TopicPartition& where, const record::RecordBatchView& batch,
+  void verifyAndAppend(const Write& write, const TopicPartition& where, const record::RecordBatchView& batch,
                        AppendParams params) {
     isAppended_ = false;
     const record::BatchHeader& header = batch.header();
     const std::int16_t version = pending_->context.version();
-    pending_->context.broker.transactionGate.admit(
+    pending_->context.broker.transactionVerifier.verify(
         *request_.transactionalId, {header.producerId, header.producerEpoch, version >= kTransactionsV2}, where,
         header.baseSequence, [write, where, batch, params, version](ErrorCode error, std::uint64_t guard) mutable {
           if (error != ErrorCode::None) {
-            write(rejectionByGate(error, version));
+            write(verificationFailure(error, version));
             return;
           }
           params.guard = guard;
@@ -249,7 +249,7 @@ class Appending {
   TopicCursor cursor_;
   const image::TopicImage* topic_ = nullptr;
   ErrorCode rejected_ = ErrorCode::None;
-  bool isAppended_ = true;  ///< no batch is still waiting for the worker or the gate
+  bool isAppended_ = true;  ///< no batch is still waiting for the worker or the verifier
 };
 
 struct Produce {

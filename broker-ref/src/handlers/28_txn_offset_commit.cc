@@ -1,6 +1,6 @@
 // TxnOffsetCommit: v0-6
 // * Stores offsets that take effect when the producer's transaction commits
-// * Like a Produce, it passes the TransactionGate first
+// * Like a Produce, it passes the TransactionVerifier first
 // Version notes:
 // * v2: leader epochs; v3: the member and its generation (KIP-447); v4: TRANSACTION_ABORTABLE
 // * v5: transactions v2, without AddOffsetsToTxn (KIP-890)
@@ -40,7 +40,7 @@ struct TxnOffsetCommit {
     Reply<Request::Response> reply;
 
     void commit(ErrorCode error, std::uint64_t guard) {
-      // The gate lets any epoch pass if verification is turned off.
+      // The verifier lets any epoch pass if verification is turned off.
       if (error == ErrorCode::None && request.producerEpoch < 0) error = ErrorCode::InvalidProducerEpoch;
       const CommitTerms terms{
           .byId = protocol::versions::txn_offset_commit_request::topics::kTopicId.contains(context.version()),
@@ -57,10 +57,10 @@ struct TxnOffsetCommit {
       call->commit(error, 0);
       return;
     }
-    context.broker.transactionGate.admit(sent.transactionalId,
-                                         {sent.producerId, sent.producerEpoch, context.version() >= kFirstCommitOfV2},
-                                         offsetsPartitionOf(context.broker, sent.groupId), 0,
-                                         [call](ErrorCode error, std::uint64_t guard) { call->commit(error, guard); });
+    context.broker.transactionVerifier.verify(
+        sent.transactionalId, {sent.producerId, sent.producerEpoch, context.version() >= kFirstCommitOfV2},
+        offsetsPartitionOf(context.broker, sent.groupId), 0,
+        [call](ErrorCode error, std::uint64_t guard) { call->commit(error, guard); });
   }
 
   static ErrorCode validate(const Context& context, const Request& request) {

@@ -28,7 +28,7 @@ class LogCleanerManager;
 class ReplicaManager;
 class RetentionChecker;
 class FetchService;
-class TransactionGate;
+class TransactionVerifier;
 namespace controller {
 class QuorumController;
 }
@@ -89,7 +89,7 @@ struct BrokerContext {
   ReplicaManager& replicas;
   coordinator::GroupCoordinator& groups;
   coordinator::TransactionCoordinator& transactions;
-  TransactionGate& transactionGate;
+  TransactionVerifier& transactionVerifier;
   FetchService& fetches;
   /// Runs long work on the loop in slices.
   TimeSlicer& slicer;

@@ -255,7 +255,7 @@ std::unique_ptr<BrokerContext> NodeComponents::makeContext(controller::Controlle
                        .replicas = *replicas,
                        .groups = *groups,
                        .transactions = transactions->coordinator(),
-                       .transactionGate = transactions->gate(),
+                       .transactionVerifier = transactions->verifier(),
                        .fetches = *fetches,
                        .slicer = slicer,
                        .compute = compute(),

@@ -19,7 +19,7 @@ constexpr Millis kPeerTimeout{7'000};
   return config;
 }
 
-[[nodiscard]] TransactionGate::Options gateOptions(const TransactionServices::Options& options) {
+[[nodiscard]] TransactionVerifier::Options verifierOptions(const TransactionServices::Options& options) {
   return {.brokerId = options.brokerId,
           .maxBackoff = Millis(options.config.number("add.partitions.to.txn.retry.backoff.ms")),
           .retryFor = Millis(options.config.number("add.partitions.to.txn.retry.backoff.max.ms")),
@@ -37,10 +37,10 @@ TransactionServices::TransactionServices(Options options)
                    std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kTransactionsTopic),
                                                                          options_.replicas),
                    *this, options_.loop, options_.random, options_.log),
-      gate_(gateOptions(options_), options_.replicas, *this, options_.loop) {}
+      verifier_(verifierOptions(options_), options_.replicas, *this, options_.loop) {}
 
 void TransactionServices::close() {
-  gate_.close();
+  verifier_.close();
   coordinator_.close();
 }
 

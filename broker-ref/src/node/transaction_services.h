@@ -1,5 +1,5 @@
 #pragma once
-// A node's transaction coordinator and gate, with their connections to the other brokers.
+// A node's transaction coordinator and verifier, with their connections to the other brokers.
 
 #include <memory>
 #include <optional>
@@ -32,7 +32,7 @@ class TransactionServices final : private TransactionPeers {
   explicit TransactionServices(Options options);
 
   [[nodiscard]] coordinator::TransactionCoordinator& coordinator() noexcept { return coordinator_; }
-  [[nodiscard]] TransactionGate& gate() noexcept { return gate_; }
+  [[nodiscard]] TransactionVerifier& verifier() noexcept { return verifier_; }
   /// Fails all pending requests.
   void close();
 
@@ -50,7 +50,7 @@ class TransactionServices final : private TransactionPeers {
   /// The sender of local requests. Only AddPartitionsToTxn depends on the version.
   const server::RequestContext self_{.apiVersion = protocol::AddPartitionsToTxnRequest::kVersions.last};
   coordinator::TransactionCoordinator coordinator_;
-  TransactionGate gate_;
+  TransactionVerifier verifier_;
   Lifetime lifetime_;
 };
 

@@ -21,18 +21,19 @@ constexpr std::size_t kWritesPerVerification = 200;
 
 }  // namespace
 
-TransactionGate::TransactionGate(Options options, ReplicaManager& replicas, TransactionPeers& peers, net::Loop& loop)
+TransactionVerifier::TransactionVerifier(Options options, ReplicaManager& replicas, TransactionPeers& peers,
+                                         net::Loop& loop)
     : options_(std::move(options)), replicas_(replicas), peers_(peers), loop_(loop), dispatcher_(loop, [this] {
         dispatch();
       }) {}
 
-bool TransactionGate::isOpen(const TopicPartition& where, std::int64_t producerId, std::int16_t epoch) {
+bool TransactionVerifier::isOpen(const TopicPartition& where, std::int64_t producerId, std::int16_t epoch) {
   Partition* partition = replicas_.find(where);
   return partition != nullptr && partition->log().producers().hasOpenTransaction(producerId, epoch);
 }
 
-void TransactionGate::admit(const std::string& transactionalId, const Writer& writer, const TopicPartition& where,
-                            std::int32_t sequence, Done done) {
+void TransactionVerifier::verify(const std::string& transactionalId, const Writer& writer, const TopicPartition& where,
+                                 std::int32_t sequence, Done done) {
   Partition* partition = replicas_.find(where);
   if (partition == nullptr) {
     done(replicas_.whyMissing(where), 0);
@@ -60,7 +61,7 @@ void TransactionGate::admit(const std::string& transactionalId, const Writer& wr
   dispatcher_.post();
 }
 
-void TransactionGate::dispatch() {
+void TransactionVerifier::dispatch() {
   std::map<std::int32_t, PendingVerifications> ready;
   const TimePoint now = loop_.now();
   for (auto next = waiting_.begin(); next != waiting_.end();) {
@@ -79,7 +80,7 @@ void TransactionGate::dispatch() {
   for (auto& [coordinator, verifications] : ready) send(coordinator, std::move(verifications));
 }
 
-void TransactionGate::send(std::int32_t coordinator, PendingVerifications verifications) {
+void TransactionVerifier::send(std::int32_t coordinator, PendingVerifications verifications) {
   protocol::AddPartitionsToTxnRequest request;
   for (const auto& [id, verification] : verifications) {
     auto& transaction = request.transactions.emplace_back();
@@ -106,7 +107,7 @@ void TransactionGate::send(std::int32_t coordinator, PendingVerifications verifi
   });
 }
 
-void TransactionGate::complete(PendingVerification verification, const Added::AddPartitionsToTxnResult& result) {
+void TransactionVerifier::complete(PendingVerification verification, const Added::AddPartitionsToTxnResult& result) {
   std::map<TopicPartition, ErrorCode> errors;
   for (const auto& topic : result.topicResults)
     for (const auto& partition : topic.resultsByPartition)
@@ -124,11 +125,11 @@ void TransactionGate::complete(PendingVerification verification, const Added::Ad
   }
 }
 
-void TransactionGate::failAll(PendingVerification& verification, ErrorCode error) {
+void TransactionVerifier::failAll(PendingVerification& verification, ErrorCode error) {
   for (Write& write : verification.writes) write.done(error, 0);
 }
 
-void TransactionGate::close() {
+void TransactionVerifier::close() {
   isClosed_ = true;
   dispatcher_.cancelTimer();
   for (auto& [id, queue] : std::exchange(waiting_, {}))

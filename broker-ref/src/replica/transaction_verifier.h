@@ -17,13 +17,13 @@ namespace klamm::broker {
 
 /// Without this check, a late write could open a transaction that no coordinator would ever end.
 ///
-///     admit() -> the transaction is open in this log already -----------------------------------> done
+///     verify() -> the transaction is open in this log already -----------------------------------> done
 ///             -> create a verification guard -> send AddPartitionsToTxn ------------------------> done(guard)
 ///
 /// With transaction version 1 the coordinator only verifies the partition. With version 2 it adds it. If a marker ends
-/// the transaction between admit() and the append, the guard becomes invalid and the log rejects the append. Each
+/// the transaction between verify() and the append, the guard becomes invalid and the log rejects the append. Each
 /// remote coordinator gets one request at a time, which carries all waiting transactions. Threading: the loop.
-class TransactionGate {
+class TransactionVerifier {
  public:
   struct Options {
     std::int32_t brokerId = 0;
@@ -40,13 +40,13 @@ class TransactionGate {
   /// Receives the partition's or the coordinator's error, and the guard for the append.
   using Done = std::function<void(ErrorCode error, std::uint64_t guard)>;
 
-  TransactionGate(Options options, ReplicaManager& replicas, TransactionPeers& peers, net::Loop& loop);
+  TransactionVerifier(Options options, ReplicaManager& replicas, TransactionPeers& peers, net::Loop& loop);
 
-  /// Returns true if the producer can append without admit().
+  /// Returns true if the producer can append without verify().
   [[nodiscard]] bool isOpen(const TopicPartition& partition, std::int64_t producerId, std::int16_t epoch);
   /// May call `done` before it returns.
-  void admit(const std::string& transactionalId, const Writer& writer, const TopicPartition& partition,
-             std::int32_t sequence, Done done);
+  void verify(const std::string& transactionalId, const Writer& writer, const TopicPartition& partition,
+              std::int32_t sequence, Done done);
   /// Fails all waiting writes.
   void close();
 

@@ -43,9 +43,9 @@ class TransactionGateTest : public ReplicaManagerTest {
  protected:
   TransactionGateTest() { lead(); }
 
-  void admit(const std::string& transactionalId, std::int64_t producerId, std::int16_t epoch = 0) {
-    gate_.admit(transactionalId, {.producerId = producerId, .producerEpoch = epoch, .isV2 = true}, kOrders, 0,
-                [this](ErrorCode error, std::uint64_t) { outcomes_.push_back(error); });
+  void verify(const std::string& transactionalId, std::int64_t producerId, std::int16_t epoch = 0) {
+    verifier_.verify(transactionalId, {.producerId = producerId, .producerEpoch = epoch, .isV2 = true}, kOrders, 0,
+                     [this](ErrorCode error, std::uint64_t) { outcomes_.push_back(error); });
   }
   void respond(ErrorCode error) {
     coordinator_.respond(error);
@@ -53,7 +53,7 @@ class TransactionGateTest : public ReplicaManagerTest {
   }
 
   RemoteCoordinator coordinator_;
-  TransactionGate gate_{{.brokerId = 1}, *manager_, coordinator_, loop_};
+  TransactionVerifier verifier_{{.brokerId = 1}, *manager_, coordinator_, loop_};
   std::vector<ErrorCode> outcomes_;
 };
 

@@ -23,7 +23,7 @@ struct EncodedRecord {
 struct BatchProducer {
   std::int64_t id = -1;  ///< -1: none
   std::int16_t epoch = -1;
-  std::uint64_t guard = 0;  ///< from the TransactionGate
+  std::uint64_t guard = 0;  ///< from the TransactionVerifier
 };
 
 /// A shard handler's result: records to append, and replies to send once they are committed.
