@@ -117,7 +117,7 @@ struct FakeBroker {
   bool holdsGroup = false;  ///< the test answers JoinGroup and SyncGroup itself
   bool holdsCommits = false;
   /// The heartbeats of group.protocol=consumer, which the test answers. Only the leaving ones are answered here.
-  std::deque<test::MockNetworkClient::Taken<protocol::ConsumerGroupHeartbeatRequest>> heartbeats = {};
+  std::deque<test::MockNetworkClient::TakenCall<protocol::ConsumerGroupHeartbeatRequest>> heartbeats = {};
   std::vector<std::int32_t> leavingEpochs = {};
   ErrorCode fetchError = ErrorCode::None;
   int allTopicsLost = 0;  ///< number of all-topics responses to drop
@@ -145,8 +145,8 @@ struct FakeBroker {
 
  private:
   template <class Request>
-  static test::MockNetworkClient::Taken<Request> findUnless(bool isHeld, test::MockNetworkClient& network) {
-    return isHeld ? test::MockNetworkClient::Taken<Request>() : network.find<Request>();
+  static test::MockNetworkClient::TakenCall<Request> findUnless(bool isHeld, test::MockNetworkClient& network) {
+    return isHeld ? test::MockNetworkClient::TakenCall<Request>() : network.find<Request>();
   }
   bool join(test::MockNetworkClient& network) {
     if (holdsGroup) return false;
@@ -314,7 +314,7 @@ struct FakeBroker {
     }
     return false;
   }
-  std::vector<test::MockNetworkClient::Taken<protocol::FetchRequest>> pendingJoinsAndSyncs_;
+  std::vector<test::MockNetworkClient::TakenCall<protocol::FetchRequest>> pendingJoinsAndSyncs_;
   bool expired_ = false;
 };
 

@@ -54,7 +54,7 @@ struct ConsumerProtocolMember : ConsumerFixture {
     (void)respond(1);
     ASSERT_EQ(std::exchange(listener->lines, {}), Lines{"assigned t-0 t-1"});
   }
-  test::MockNetworkClient::Taken<Heartbeat> next() {
+  test::MockNetworkClient::TakenCall<Heartbeat> next() {
     run();
     if (broker.heartbeats.empty()) throw std::runtime_error("the member has sent no heartbeat");
     auto call = std::move(broker.heartbeats.front());

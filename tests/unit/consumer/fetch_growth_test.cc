@@ -64,7 +64,7 @@ class GrowingFetches : public ::testing::Test {
     EXPECT_TRUE(fixture_->poll().empty());
   }
   ~GrowingFetches() override { take().fail(ErrorCode::Closed); }
-  test::MockNetworkClient::Taken<protocol::FetchRequest> take() {
+  test::MockNetworkClient::TakenCall<protocol::FetchRequest> take() {
     return fixture_->network.take<protocol::FetchRequest>();
   }
   auto& call() {

@@ -49,7 +49,7 @@ struct MovingCoordinator final : client::CoordinatorFinder {
 /// Threading: the test's thread.
 class SenderHarness : public ::testing::Test {
  protected:
-  using TakenRequest = klamm::test::MockNetworkClient::Taken<ProduceRequest>;
+  using TakenRequest = klamm::test::MockNetworkClient::TakenCall<ProduceRequest>;
 
   ProducerSettings settings = [] {
     ProducerSettings s;
