@@ -16,7 +16,7 @@ constexpr ExponentialBackoff kPassRetryDelay{std::chrono::seconds(5), std::chron
 CleaningPass::CleaningPass(Options options, TopicPartition partition, log::CleaningPlan plan,
                            const log::Cleaner::Options& limits)
     : options_(std::move(options)), partition_(std::move(partition)), nextOffset_(plan.segments.front().baseOffset) {
-  shared_->cleaner.emplace(std::move(plan), limits);
+  workerState_->cleaner.emplace(std::move(plan), limits);
 }
 
 /// A record may replace an older one only when it is on the disk, and so is its commit marker, which may lie anywhere
@@ -38,7 +38,7 @@ void CleaningPass::start() {
 void CleaningPass::saveCheckpoints() {
   options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] {
     const Partition* partition = find();
-    if (partition != nullptr && partition->log().hasSegmentsBelow(shared_->cleaner->plan().segments[0].baseOffset))
+    if (partition != nullptr && partition->log().hasSegmentsBelow(workerState_->cleaner->plan().segments[0].baseOffset))
       postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its expired segments cannot be removed");
     const log::LogDirectory* directory = options_.logs.directoryOf(partition_);
     if (directory != nullptr && directory->checkpointFailure) postponed_ = klamm::fail(directory->checkpointFailure);
@@ -62,7 +62,7 @@ void CleaningPass::resume(const Status& outcome) {
     return;
   }
   log::PartitionLog& log = partition->log();
-  const log::Cleaner& cleaner = *shared_->cleaner;
+  const log::Cleaner& cleaner = *workerState_->cleaner;
   if (!log.isSwapping() && !log.matches(cleaner.plan())) {
     end();
     return;
@@ -111,7 +111,7 @@ void CleaningPass::resume(const Status& outcome) {
 }
 
 void CleaningPass::step() {
-  const auto job = [shared = shared_]() -> Status {
+  const auto job = [shared = workerState_]() -> Status {
     try {
       KLAMM_TRY_ASSIGN(shared->bytes, shared->cleaner->step());
       return {};
@@ -120,9 +120,9 @@ void CleaningPass::step() {
     }
   };
   options_.worker.run(job, lifetime_.guard([this](const Status& outcome) {
-    ready_ = shared_->cleaner->takeGroup();
+    ready_ = workerState_->cleaner->takeGroup();
     postponed_ = outcome;
-    timer_.setAt(options_.throttle(std::exchange(shared_->bytes, 0)));
+    timer_.setAt(options_.throttle(std::exchange(workerState_->bytes, 0)));
   }));
 }
 
@@ -150,7 +150,7 @@ void CleaningPass::retrySwap(const Error& why) {
 }
 
 void CleaningPass::syncDirectory() {
-  const auto job = [shared = shared_] {
+  const auto job = [shared = workerState_] {
     const log::CleaningPlan& plan = shared->cleaner->plan();
     return plan.disk->sync({&plan.directory, 1});
   };
@@ -176,7 +176,7 @@ void CleaningPass::end() {
   ready_.reset();
   if (Partition* partition = find()) partition->log().pinSegmentsFrom(INT64_MAX);
   // A failed log may be in the middle of a swap. The next start needs all of its files.
-  const auto job = [shared = shared_, removesFiles = find() != nullptr] {
+  const auto job = [shared = workerState_, removesFiles = find() != nullptr] {
     const Status removed = removesFiles ? log::removeCleanedFiles(shared->cleaner->plan()) : Status();
     shared->cleaner.reset();
     return removed;  // the next pass tries again

@@ -40,7 +40,7 @@ class CleaningPass {
 
  private:
   /// The state that jobs on the cleaner's thread use. It outlives the pass if the node stops.
-  struct Shared {
+  struct WorkerState {
     std::optional<log::Cleaner> cleaner = {};
     std::uint64_t bytes = 0;  ///< of the last step
   };
@@ -60,7 +60,7 @@ class CleaningPass {
 
   Options options_;
   TopicPartition partition_;
-  std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
+  std::shared_ptr<WorkerState> workerState_ = std::make_shared<WorkerState>();
   std::optional<log::CleanedGroup> ready_;
   std::int64_t nextOffset_;  ///< the base offset of the first segment that the pass has not replaced yet
   std::uint64_t bytesAfter_ = 0;

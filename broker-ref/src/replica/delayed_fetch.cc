@@ -48,7 +48,7 @@ void DelayedFetch::read(FetchedPartition& partition) {
   hasReadable_ = true;
   // The first batch found is returned in full, regardless of the limits (KIP-74). Otherwise a consumer with a small
   // limit would never get past a large batch.
-  FetchedPartition found = manager_.readOne(params_, partition.wanted, budget_, bytes_ == 0, isFirstRead_);
+  FetchedPartition found = manager_.readPartition(params_, partition.wanted, budget_, bytes_ == 0, isFirstRead_);
   const std::uint64_t size = found.records.size();
   budget_ -= std::min(budget_, size);
   bytes_ += size;
@@ -102,7 +102,7 @@ void DelayedFetch::expire() {
   (void)respondIfEnough();
 }
 
-void DelayedFetch::left(std::unique_ptr<DelayedOperation> self) {
+void DelayedFetch::onRemoved(std::unique_ptr<DelayedOperation> self) {
   if (!std::exchange(isRereading_, false)) return;
   manager_.read(std::unique_ptr<DelayedFetch>(static_cast<DelayedFetch*>(self.release())));
 }

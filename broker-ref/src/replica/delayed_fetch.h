@@ -38,7 +38,7 @@ class DelayedFetch final : public DelayedOperation {
   void arrived(std::uint64_t bytes) override { arrived_ += bytes; }
   bool tryComplete() override;
   void expire() override;
-  void left(std::unique_ptr<DelayedOperation> self) override;
+  void onRemoved(std::unique_ptr<DelayedOperation> self) override;
 
  private:
   void read(FetchedPartition& partition);

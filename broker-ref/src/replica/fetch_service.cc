@@ -56,7 +56,7 @@ namespace fields = protocol::versions::fetch_request::topics;
 
 }  // namespace
 
-struct FetchService::Running {
+struct FetchService::PendingFetch {
   FetchCall call;
   Done done;
   FetchContext session;
@@ -87,42 +87,42 @@ void FetchService::fetch(FetchCall call, Done done) {
     done({{ErrorCode::None, session.sessionId}});
     return;
   }
-  auto running = std::make_shared<Running>(Running{std::move(call), std::move(done), std::move(session)});
-  if (running->session.hasIdle) running_[running->session.sessionId] = running;
-  running->wanted.reserve(running->session.partitions.size());
-  slicer_.run([this, running, next = running->session.partitions.cbegin()]() mutable {
-    const auto end = running->session.partitions.cend();
-    if (next != end) running->wanted.push_back(resolve(running->call, *next++));
+  auto pending = std::make_shared<PendingFetch>(PendingFetch{std::move(call), std::move(done), std::move(session)});
+  if (pending->session.hasIdle) pendingFetches_[pending->session.sessionId] = pending;
+  pending->wanted.reserve(pending->session.partitions.size());
+  slicer_.run([this, pending, next = pending->session.partitions.cbegin()]() mutable {
+    const auto end = pending->session.partitions.cend();
+    if (next != end) pending->wanted.push_back(resolve(pending->call, *next++));
     if (next != end) return true;
-    read(running);
+    read(pending);
     return false;
   });
 }
 
-void FetchService::read(const std::shared_ptr<Running>& running) {
-  running->call.image.reset();
-  const auto done = [this, running](std::vector<FetchedPartition> found) {
-    running->isDone = true;
-    running->done(finish(*running, std::move(found)));
+void FetchService::read(const std::shared_ptr<PendingFetch>& pending) {
+  pending->call.image.reset();
+  const auto done = [this, pending](std::vector<FetchedPartition> found) {
+    pending->isDone = true;
+    pending->done(finish(*pending, std::move(found)));
   };
-  LatePartitions* late = running->session.hasIdle ? &running->late : nullptr;
-  const Purgatory::Id id = replicas_.fetch(running->call.params, std::move(running->wanted), done, late);
-  if (!running->isDone) running->call.onWaiting(id);
+  LatePartitions* late = pending->session.hasIdle ? &pending->late : nullptr;
+  const Purgatory::Id id = replicas_.fetch(pending->call.params, std::move(pending->wanted), done, late);
+  if (!pending->isDone) pending->call.onWaiting(id);
 }
 
 void FetchService::onWoken(const WokenPartition& woken) {
   woken.replica.inSync().onSkippedFetch(woken.replicaId, woken.position.fetchOffset, woken.lastFetch);
-  const auto found = running_.find(woken.sessionId);
-  const std::shared_ptr<Running> running = found == running_.end() ? nullptr : found->second.lock();
-  if (running == nullptr) return;
-  running->late.wanted.push_back(wantedOf(running->call, woken.position, woken.replica.topicPartition().topic));
-  replicas_.watch(running->late.fetch, woken.replica);
+  const auto found = pendingFetches_.find(woken.sessionId);
+  const std::shared_ptr<PendingFetch> pending = found == pendingFetches_.end() ? nullptr : found->second.lock();
+  if (pending == nullptr) return;
+  pending->late.wanted.push_back(wantedOf(pending->call, woken.position, woken.replica.topicPartition().topic));
+  replicas_.watch(pending->late.fetch, woken.replica);
 }
 
-FetchResult FetchService::finish(Running& running, std::vector<FetchedPartition> partitions) {
-  FetchContext& session = running.session;
-  const auto latest = running_.find(session.sessionId);
-  if (latest != running_.end() && latest->second.lock().get() == &running) running_.erase(latest);
+FetchResult FetchService::finish(PendingFetch& pending, std::vector<FetchedPartition> partitions) {
+  FetchContext& session = pending.session;
+  const auto latest = pendingFetches_.find(session.sessionId);
+  if (latest != pendingFetches_.end() && latest->second.lock().get() == &pending) pendingFetches_.erase(latest);
   const SessionOutcome result = sessions_.finish(session, loop_.now());
   if (result.error != ErrorCode::None) return {result};
   std::erase_if(partitions, [&](const FetchedPartition& one) {
@@ -135,7 +135,7 @@ FetchResult FetchService::finish(Running& running, std::vector<FetchedPartition>
                                               .failed = one.error != ErrorCode::None,
                                               .diverging = one.divergingEpoch.has_value(),
                                               .redirects = one.preferredReadReplica >= 0});
-    if (Partition* idle = replicas_.findIfIdle(running.call.params, one)) sessions_.setIdle(session, key, *idle);
+    if (Partition* idle = replicas_.findIfIdle(pending.call.params, one)) sessions_.setIdle(session, key, *idle);
     return !isIncluded;
   });
   return {result, std::move(partitions)};

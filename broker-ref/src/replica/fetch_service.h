@@ -49,9 +49,9 @@ class FetchService {
   [[nodiscard]] const FetchSessions& sessions() const noexcept { return sessions_; }
 
  private:
-  struct Running;
-  void read(const std::shared_ptr<Running>& running);
-  [[nodiscard]] FetchResult finish(Running& running, std::vector<FetchedPartition> partitions);
+  struct PendingFetch;
+  void read(const std::shared_ptr<PendingFetch>& pending);
+  [[nodiscard]] FetchResult finish(PendingFetch& pending, std::vector<FetchedPartition> partitions);
   void onWoken(const WokenPartition& woken);
 
   ReplicaManager& replicas_;
@@ -59,7 +59,7 @@ class FetchService {
   TimeSlicer& slicer_;
   FetchSessions sessions_;
   /// The unfinished fetch of each session that has idle partitions.
-  std::unordered_map<std::int32_t, std::weak_ptr<Running>> running_;
+  std::unordered_map<std::int32_t, std::weak_ptr<PendingFetch>> pendingFetches_;
 };
 
 }  // namespace klamm::broker

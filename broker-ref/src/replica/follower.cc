@@ -13,14 +13,14 @@ namespace {
   return isEmpty(log) ? -1 : log.leaderEpochs().epochOf(log.logEndOffset() - 1);
 }
 
-[[nodiscard]] Result<Followed> startAt(log::PartitionLog& log, std::int64_t offset) {
+[[nodiscard]] Result<FollowResult> startAt(log::PartitionLog& log, std::int64_t offset) {
   KLAMM_TRY(log.truncateFullyAndStartAt(offset));
-  return Followed::Truncated;
+  return FollowResult::Truncated;
 }
 
 /// If this log lacks the leader's epoch, truncates to the end of the next lower epoch. The next fetch compares again.
-[[nodiscard]] Result<Followed> truncate(log::PartitionLog& log, std::int32_t epoch, std::int64_t leaderLogEnd,
-                                        std::int64_t leaderLogStart) {
+[[nodiscard]] Result<FollowResult> truncate(log::PartitionLog& log, std::int32_t epoch, std::int64_t leaderLogEnd,
+                                            std::int64_t leaderLogStart) {
   const log::EpochEntry own = log.leaderEpochs().endOffsetFor(epoch, log.logEndOffset());
   const std::int64_t end = own.epoch < 0 ? leaderLogEnd : std::min(leaderLogEnd, own.startOffset);
   if (end < 0 || end >= log.logEndOffset())
@@ -31,7 +31,7 @@ namespace {
     log.takeOffline(cut.error());  // its producer state may be incomplete
     return fail(cut.error());
   }
-  return Followed::Truncated;
+  return FollowResult::Truncated;
 }
 
 /// Checks the batches' epochs. The leader sends records straight from its log file, and may rewrite that file
@@ -61,21 +61,22 @@ namespace {
 }
 
 /// Returns Appended if the batches may be appended. The log then inherits the history of their gaps, since it may lead.
-[[nodiscard]] Result<Followed> checkGaps(log::PartitionLog& log, const protocol::FetchResponse::PartitionData& response,
-                                         const Buffer& batches, bool mayMissDeletions) {
+[[nodiscard]] Result<FollowResult> checkGaps(log::PartitionLog& log,
+                                             const protocol::FetchResponse::PartitionData& response,
+                                             const Buffer& batches, bool mayMissDeletions) {
   // Apache Kafka does not send this offset, so any of its gaps may hide a deletion.
   const std::int64_t gone = response.snapshotId.endOffset >= 0 ? response.snapshotId.endOffset : response.highWatermark;
   const std::int64_t compacted = std::max(gone, response.highWatermark);
   const std::int64_t gaps = log.logEndOffset() < compacted ? endOfGaps(batches, log.logEndOffset()) : 0;
-  if (gaps == 0) return Followed::Appended;
+  if (gaps == 0) return FollowResult::Appended;
   const bool missesDeletions = log.logEndOffset() < gone;
   if (missesDeletions && mayMissDeletions)
-    return startAt(log, response.logStartOffset).map([](Followed) { return Followed::Emptied; });
+    return startAt(log, response.logStartOffset).map([](FollowResult) { return FollowResult::Emptied; });
   log::CompactionHistory& history = log.compactionHistory();
   history.replacedBelow = std::max(history.replacedBelow, compacted);
-  if (!missesDeletions || history.deletionsGoneBelow >= std::min(gone, gaps)) return Followed::Appended;
+  if (!missesDeletions || history.deletionsGoneBelow >= std::min(gone, gaps)) return FollowResult::Appended;
   history.deletionsGoneBelow = gone;
-  return Followed::Postponed;
+  return FollowResult::Postponed;
 }
 
 }  // namespace
@@ -92,9 +93,9 @@ FollowerPosition positionOf(log::PartitionLog& log, std::int32_t partition, std:
   return position;
 }
 
-Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
-                        const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis,
-                        bool mayMissDeletions) {
+Result<FollowResult> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
+                            const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis,
+                            bool mayMissDeletions) {
   const bool isOutOfRange = response.errorCode == ErrorCode::OffsetOutOfRange && response.logStartOffset >= 0;
   if (isOutOfRange && (isEmpty(log) || log.logEndOffset() < response.logStartOffset))
     return startAt(log, response.logStartOffset);
@@ -110,13 +111,13 @@ Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool h
   // may be wrong, so start over.
   if (!hasMatched && !isEmpty(log) && log.logEndOffset() == response.logStartOffset && lastEpoch(log) < leaderEpoch)
     return startAt(log, response.logStartOffset);
-  Followed result = Followed::Appended;
+  FollowResult result = FollowResult::Appended;
   Error appendError;
   if (response.records && !response.records->empty()) {
     const Buffer batches = response.records->buffer();
     KLAMM_TRY(checkEpochs(batches, lastEpoch(log), leaderEpoch));
     KLAMM_TRY_ASSIGN(result, checkGaps(log, response, batches, mayMissDeletions));
-    if (result != Followed::Appended) return result;
+    if (result != FollowResult::Appended) return result;
     KLAMM_TRY_ASSIGN(const auto first, record::BatchHeader::parse(batches));
     // DeleteRecords may have moved the leader's log start into the middle of a batch.
     if (isEmpty(log) && first.baseOffset >= 0 && first.baseOffset < log.logEndOffset()) {

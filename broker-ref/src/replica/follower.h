@@ -13,7 +13,7 @@ using FollowerPosition = protocol::FetchRequest::FetchPartition;
 /// Returns where the log ends, and the epoch of its last record.
 [[nodiscard]] FollowerPosition positionOf(log::PartitionLog& log, std::int32_t partition, std::int32_t leaderEpoch);
 
-enum class Followed : std::uint8_t {
+enum class FollowResult : std::uint8_t {
   Appended,   ///< zero or more records were appended
   Truncated,  ///< sync the truncation before the next fetch
   Emptied,    ///< as Truncated; the log may have missed deletions, so it is copied again
@@ -27,9 +27,9 @@ enum class Followed : std::uint8_t {
 /// With `mayMissDeletions`, the log starts over at a gap if the leader may have removed a tombstone or marker past the
 /// log's end. A leader removes none while a replica is out of sync, so the flag is false for a log that was blank or in
 /// sync in this leader epoch.
-[[nodiscard]] Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
-                                      const protocol::FetchResponse::PartitionData& response, std::int64_t nowMillis,
-                                      bool mayMissDeletions = false);
+[[nodiscard]] Result<FollowResult> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool hasMatched,
+                                          const protocol::FetchResponse::PartitionData& response,
+                                          std::int64_t nowMillis, bool mayMissDeletions = false);
 
 /// Returns true if the log has neither records nor producers.
 [[nodiscard]] bool isBlank(log::PartitionLog& log);

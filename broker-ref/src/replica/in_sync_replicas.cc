@@ -9,7 +9,7 @@ namespace klamm::broker {
 namespace {
 
 /// How long the high watermark and DeleteRecords wait for a follower that is catching up but is not in the ISR yet.
-constexpr Millis kCloseFor{500};
+constexpr Millis kCatchUpWindow{500};
 
 }  // namespace
 
@@ -55,8 +55,9 @@ bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd,
   follower->last = fetch;
   follower->leaderEndAtLastFetch = leaderEnd;
   if (follower->state == State::InSync || follower->state == State::Proposed) return false;
-  kFollowerStates.move(follower->state,
-                       fetch.mayJoin && fetch.time - follower->caughtUpAt < kCloseFor ? State::Close : State::Lagging);
+  kFollowerStates.move(follower->state, fetch.mayJoin && fetch.time - follower->caughtUpAt < kCatchUpWindow
+                                            ? State::CatchingUp
+                                            : State::Lagging);
   if (proposal_ || !fetch.mayJoin) return false;
   if (isStuck) return false;  // Two followers that cannot write would take turns holding back the high watermark.
   if (fetch.offset < requiredEnd) return false;
@@ -83,9 +84,10 @@ void InSyncReplicas::onSkippedFetch(std::int32_t broker, std::int64_t offset, Ti
 bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag) {
   std::vector<std::int32_t> lagging;
   for (Follower& follower : followers_) {
-    if (follower.activeAt && now - *follower.activeAt >= kCloseFor) follower.activeAt.reset();
+    if (follower.activeAt && now - *follower.activeAt >= kCatchUpWindow) follower.activeAt.reset();
     const Duration lag = now - follower.caughtUpAt;
-    if (follower.state == State::Close && lag >= kCloseFor) kFollowerStates.move(follower.state, State::Lagging);
+    if (follower.state == State::CatchingUp && lag >= kCatchUpWindow)
+      kFollowerStates.move(follower.state, State::Lagging);
     if (follower.state == State::InSync && follower.last.offset != leaderEnd && lag > maxLag)
       lagging.push_back(follower.last.broker);
   }

@@ -23,7 +23,7 @@ struct FollowerFetch {
 enum class FollowerState : std::uint8_t {
   Lagging,
   /// Nearly caught up. The high watermark waits for this follower so it can catch up even on a busy partition.
-  Close,
+  CatchingUp,
   Proposed,
   InSync
 };
@@ -36,8 +36,10 @@ enum class FollowerState : std::uint8_t {
 ///     Lagging, Close, Proposed -> InSync    the metadata lists it in the ISR
 inline constexpr StateTable<FollowerState, 4> kFollowerStates(
     "Follower",
-    {{FollowerState::Lagging, "Lagging", {FollowerState::Close, FollowerState::Proposed, FollowerState::InSync}},
-     {FollowerState::Close, "Close", {FollowerState::Lagging, FollowerState::Proposed, FollowerState::InSync}},
+    {{FollowerState::Lagging, "Lagging", {FollowerState::CatchingUp, FollowerState::Proposed, FollowerState::InSync}},
+     {FollowerState::CatchingUp,
+      "CatchingUp",
+      {FollowerState::Lagging, FollowerState::Proposed, FollowerState::InSync}},
      {FollowerState::Proposed, "Proposed", {FollowerState::Lagging, FollowerState::InSync}},
      {FollowerState::InSync, "InSync", {}}});
 

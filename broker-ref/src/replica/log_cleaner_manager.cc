@@ -17,7 +17,7 @@ void LogCleanerManager::configure(const CleanerConfig& config) {
   timer_.setAfter({});
 }
 
-bool LogCleanerManager::hurry(Partition& partition) {
+bool LogCleanerManager::skipBackoffIfDue(Partition& partition) {
   if (config_.threads == 0 || !dueSection(partition)) return hasPass(partition);
   timer_.setAfter({});
   return true;

@@ -43,7 +43,7 @@ class LogCleanerManager {
   /// Applies new settings. Running passes keep their buffers.
   void configure(const CleanerConfig& config);
   /// Returns true if the partition is being compacted or is due. In that case, ends the backoff.
-  [[nodiscard]] bool hurry(Partition& partition);
+  [[nodiscard]] bool skipBackoffIfDue(Partition& partition);
 
  private:
   struct Candidate {

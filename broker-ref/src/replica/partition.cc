@@ -34,7 +34,7 @@ Status Partition::apply(const PartitionAssignment& assignment, TimePoint now) {
   if (std::tie(assignment.leaderEpoch, assignment.partitionEpoch) <=
       std::tie(assignment_.leaderEpoch, assignment_.partitionEpoch))
     return {};
-  const bool led = isLeader();
+  const bool wasLeader = isLeader();
   const bool newEpoch = assignment.leaderEpoch > assignment_.leaderEpoch;
   assignment_ = assignment;
   if (assignment_.leader >= 0 && isInSync(localBroker_)) log_.setStartInDoubt(false);
@@ -42,7 +42,7 @@ Status Partition::apply(const PartitionAssignment& assignment, TimePoint now) {
   if (newEpoch) inSync_ = InSyncReplicas(localBroker_);
   if (!isLeader()) {
     (void)log_.leaderEpochs().truncateFromEnd(log_.logEndOffset());  // an epoch that it led without a record
-    if (led) resign();
+    if (wasLeader) resign();
     const bool mustCatchUp = newEpoch && assignment_.leader >= 0 && !image::contains(assignment_.isr, localBroker_);
     if (!mustCatchUp || !mayLackFirstRecords(log_, assignment_.isEligible)) return {};
     log_.setStartInDoubt(false);

@@ -4,7 +4,7 @@
 
 namespace klamm::broker {
 
-void ProducerIds::take(const RequestBlock& requestBlock, Taken done) {
+void ProducerIds::take(const RequestBlock& requestBlock, IdCallback done) {
   if (next_ < end_) {
     done(next_++);
     return;
@@ -32,7 +32,7 @@ void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const Req
   next_ = first;
   end_ = first + count;
   while (!waiting_.empty() && next_ < end_) {
-    Taken done = std::move(waiting_.front());
+    IdCallback done = std::move(waiting_.front());
     waiting_.pop_front();
     done(next_++);
   }
@@ -41,7 +41,7 @@ void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const Req
 
 void ProducerIds::blockRejected(const Error& error) {
   isRequested_ = false;
-  for (Taken& done : std::exchange(waiting_, {})) done(fail(error));
+  for (IdCallback& done : std::exchange(waiting_, {})) done(fail(error));
 }
 
 }  // namespace klamm::broker

@@ -19,12 +19,12 @@ namespace klamm::broker {
 /// Threading: the loop.
 class ProducerIds {
  public:
-  using Taken = InlineFunction<void(Result<std::int64_t>), 64>;
+  using IdCallback = InlineFunction<void(Result<std::int64_t>), 64>;
   /// Requests a block from the controller. blockArrived() or blockRejected() follows, possibly before it returns.
   using RequestBlock = std::function<void()>;
 
   /// Calls `done` with an id, immediately or when the next block arrives.
-  void take(const RequestBlock& requestBlock, Taken done);
+  void take(const RequestBlock& requestBlock, IdCallback done);
   /// Returns an id if the current block has one. Otherwise requests the next block.
   [[nodiscard]] std::optional<std::int64_t> tryTake(const RequestBlock& requestBlock);
   /// Puts an unused id back. Has no effect if another one has been taken since.
@@ -40,7 +40,7 @@ class ProducerIds {
   std::int64_t next_ = 0;
   std::int64_t end_ = 0;
   bool isRequested_ = false;
-  std::deque<Taken> waiting_;
+  std::deque<IdCallback> waiting_;
 };
 
 }  // namespace klamm::broker

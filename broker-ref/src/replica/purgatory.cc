@@ -7,7 +7,8 @@ void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vec
   for (const Key key : keys) watchers_[key].emplace(rank, id);
   byDeadline_.emplace(deadline, id);
   waiting_.emplace(
-      id, Waiting{.operation = std::move(operation), .keys = std::move(keys), .deadline = deadline, .rank = rank});
+      id,
+      WaitingOperation{.operation = std::move(operation), .keys = std::move(keys), .deadline = deadline, .rank = rank});
 }
 
 void Purgatory::watch(Id id, Key key) {
@@ -42,7 +43,7 @@ void Purgatory::tryOne(Id id, std::uint64_t bytes) {
     if (found == waiting_.end()) return;
     found->second.operation = std::move(operation);
     if (done) {
-      leave(take(id));
+      notifyRemoved(take(id));
       return;
     }
     if (!found->second.wokenAgain) return;
@@ -73,16 +74,16 @@ std::unique_ptr<DelayedOperation> Purgatory::take(Id id) {
   return operation;
 }
 
-void Purgatory::leave(std::unique_ptr<DelayedOperation> operation) {
+void Purgatory::notifyRemoved(std::unique_ptr<DelayedOperation> operation) {
   DelayedOperation& left = *operation;
-  left.left(std::move(operation));
+  left.onRemoved(std::move(operation));
 }
 
 bool Purgatory::expireOne(Id id) {
   auto operation = take(id);
   if (!operation) return false;
   operation->expire();
-  leave(std::move(operation));
+  notifyRemoved(std::move(operation));
   return true;
 }
 

@@ -24,7 +24,7 @@ class DelayedOperation {
   /// Responds with whatever is available, after a timeout or when further waiting is pointless.
   virtual void expire() = 0;
   /// Called once the purgatory has removed the operation. `self` owns this object; an override may keep it alive.
-  virtual void left(std::unique_ptr<DelayedOperation> self) { self.reset(); }
+  virtual void onRemoved(std::unique_ptr<DelayedOperation> self) { self.reset(); }
 };
 
 /// Holds waiting operations by the keys they watch and by deadline.
@@ -66,7 +66,7 @@ class Purgatory {
   [[nodiscard]] std::size_t size() const noexcept { return waiting_.size(); }
 
  private:
-  struct Waiting {
+  struct WaitingOperation {
     std::unique_ptr<DelayedOperation> operation;  ///< null while it is being tried
     std::vector<Key> keys;
     TimePoint deadline;
@@ -75,10 +75,10 @@ class Purgatory {
     std::uint64_t bytesDuringTry = 0;
   };
   std::unique_ptr<DelayedOperation> take(Id id);
-  static void leave(std::unique_ptr<DelayedOperation> operation);
+  static void notifyRemoved(std::unique_ptr<DelayedOperation> operation);
 
   Id nextId_ = 1;
-  std::unordered_map<Id, Waiting> waiting_;
+  std::unordered_map<Id, WaitingOperation> waiting_;
   std::unordered_map<Key, std::set<std::pair<std::int64_t, Id>>> watchers_;  ///< by rank; no set is empty
   std::set<std::pair<TimePoint, Id>> byDeadline_;
 };

@@ -12,7 +12,7 @@ namespace klamm::broker {
 namespace {
 constexpr Millis kHousekeepingInterval{5'000};
 /// A byte count large enough to make every waiting fetch read again, whatever its minBytes.
-constexpr std::uint64_t kEnoughBytes = std::uint64_t{1} << 31;
+constexpr std::uint64_t kBytesToWakeAnyFetch = std::uint64_t{1} << 31;
 
 /// Returns true once the records below `offset` are as safe as `requiredAcks` demands.
 [[nodiscard]] Result<bool> mayAcknowledge(const Partition& partition, std::int16_t requiredAcks, std::int64_t offset) {
@@ -32,9 +32,9 @@ constexpr std::uint64_t kEnoughBytes = std::uint64_t{1} << 31;
 }  // namespace
 
 /// Waits until an append may be acknowledged. Threading: the ReplicaManager's loop.
-struct ReplicaManager::WaitingAppend final : DelayedOperation {
-  WaitingAppend(ReplicaManager& owner, TopicPartition where, std::int16_t requiredAcks, log::AppendResult appended,
-                AppendCallback callback)
+struct ReplicaManager::DelayedProduce final : DelayedOperation {
+  DelayedProduce(ReplicaManager& owner, TopicPartition where, std::int16_t requiredAcks, log::AppendResult appended,
+                 AppendCallback callback)
       : manager(owner),
         partition(std::move(where)),
         acks(requiredAcks),
@@ -75,9 +75,9 @@ struct ReplicaManager::WaitingAppend final : DelayedOperation {
 };
 
 /// Waits until the followers have deleted records too. Threading: the ReplicaManager's loop.
-struct ReplicaManager::WaitingDeletion final : DelayedOperation {
-  WaitingDeletion(ReplicaManager& owner, TopicPartition where, std::int64_t below,
-                  InlineFunction<void(ErrorCode), 64> callback)
+struct ReplicaManager::DelayedDeleteRecords final : DelayedOperation {
+  DelayedDeleteRecords(ReplicaManager& owner, TopicPartition where, std::int64_t below,
+                       InlineFunction<void(ErrorCode), 64> callback)
       : manager(owner), partition(std::move(where)), offset(below), done(std::move(callback)) {}
 
   bool tryComplete() override {
@@ -102,8 +102,8 @@ ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Ex
       logs_(logs),
       worker_(worker),
       loop_(loop),
-      ownSlices_(loop),
-      slicer_(options.slicer != nullptr ? *options.slicer : ownSlices_) {}
+      ownSlicer_(loop),
+      slicer_(options.slicer != nullptr ? *options.slicer : ownSlicer_) {}
 
 ReplicaManager::~ReplicaManager() = default;
 
@@ -165,23 +165,23 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   }
   Partition& partition = *found;
   const std::int32_t epoch = partition.leaderEpoch();
-  const bool led = partition.isLeader();
+  const bool wasLeader = partition.isLeader();
   partition.log().setConfig(config);  // the controller has chosen this ISR with this min.insync.replicas
   if (replication_ != nullptr) replication_->onChanging(partition);
   markChanged(partition);  // also if apply() fails
   const std::size_t inSync = partition.assignment().isr.size();
   KLAMM_TRY(partition.apply(assignment, loop_.now()));
-  if (led && partition.isLeader() && partition.assignment().isr.size() != inSync)
+  if (wasLeader && partition.isLeader() && partition.assignment().isr.size() != inSync)
     ++(partition.assignment().isr.size() < inSync ? isrShrinks_ : isrExpands_);
   if (replication_ != nullptr && replicas.size() > 1 && (partition.leaderEpoch() != epoch || partition.isLeader()))
     replication_->onLeaderChanged(partition);
   // Completing a reassignment bumps the leader epoch without changing the leader. The new epoch fences waiting fetches,
   // but waiting appends can still commit.
   const bool isNewEpoch = partition.leaderEpoch() != epoch;
-  const bool keepsLeading = led && partition.isLeader() && partition.leaderEpoch() - 1 == epoch;
-  if (led != partition.isLeader() || (isNewEpoch && !keepsLeading)) expireAll(partition);
+  const bool keepsLeading = wasLeader && partition.isLeader() && partition.leaderEpoch() - 1 == epoch;
+  if (wasLeader != partition.isLeader() || (isNewEpoch && !keepsLeading)) expireAll(partition);
   scheduleFlush(partition);
-  progressed(partition, isNewEpoch ? kEnoughBytes : 0);
+  tryCompleteDelayed(partition, isNewEpoch ? kBytesToWakeAnyFetch : 0);
   return {};
 }
 
@@ -295,16 +295,16 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
   } else {
     const std::int64_t rank = result.lastOffset;
     auto waiting =
-        std::make_unique<WaitingAppend>(*this, where, params.requiredAcks, std::move(result), std::move(done));
+        std::make_unique<DelayedProduce>(*this, where, params.requiredAcks, std::move(result), std::move(done));
     if (!waiting->tryComplete()) {
       purgatory_.add(purgatory_.newId(), std::move(waiting), {appendKey(*partition, params.requiredAcks)},
                      loop_.now() + params.timeout, rank);
-      schedule();
+      scheduleExpiration();
     }
   }
   // The producer's callback ran first and may have changed anything, so look the partition up again.
   if (stored != 0)
-    if (Partition* still = find(where)) onAppended(*still, stored);
+    if (Partition* current = find(where)) onAppended(*current, stored);
   return true;
 }
 
@@ -315,7 +315,7 @@ void ReplicaManager::onAppended(Partition& partition, std::uint64_t bytes) {
   if (appended_.empty()) {
     (void)loop_.post(lifetime_.guard([this] {
       for (const auto& [where, sum] : std::exchange(appended_, {}))
-        if (Partition* still = find(where)) progressed(*still, sum);
+        if (Partition* current = find(where)) tryCompleteDelayed(*current, sum);
     }));
   }
   appended_[partition.topicPartition()] += bytes;
@@ -323,7 +323,7 @@ void ReplicaManager::onAppended(Partition& partition, std::uint64_t bytes) {
 
 void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, const AppendParams& params,
                                  AppendCallback done) {
-  struct Append {
+  struct PendingAppend {
     TopicPartition partition;
     Uuid topicId;
     Buffer batches;
@@ -334,15 +334,15 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
     std::int64_t nowMillis;
     log::BatchValidation checked;
   };
-  auto shared = std::make_shared<Append>(Append{.partition = partition.topicPartition(),
-                                                .topicId = partition.topicId(),
-                                                .batches = batches,
-                                                .params = params,
-                                                .done = std::move(done),
-                                                .config = partition.log().config(),
-                                                .name = partition.log().name(),
-                                                .nowMillis = loop_.clock().wallMillis(),
-                                                .checked = {}});
+  auto shared = std::make_shared<PendingAppend>(PendingAppend{.partition = partition.topicPartition(),
+                                                              .topicId = partition.topicId(),
+                                                              .batches = batches,
+                                                              .params = params,
+                                                              .done = std::move(done),
+                                                              .config = partition.log().config(),
+                                                              .name = partition.log().name(),
+                                                              .nowMillis = loop_.clock().wallMillis(),
+                                                              .checked = {}});
   shared->params.parsed = nullptr;
   Executor& worker = options_.compute != nullptr ? *options_.compute : worker_;
   worker.run(
@@ -352,8 +352,8 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
         return {};
       },
       [this, shared](const Status&) {
-        const Partition* const still = find(shared->partition);
-        if (still != nullptr && still->topicId() != shared->topicId) {  // the topic was recreated
+        const Partition* const current = find(shared->partition);
+        if (current != nullptr && current->topicId() != shared->topicId) {  // the topic was recreated
           shared->done({.error = Error(ErrorCode::UnknownTopicOrPartition, shared->partition.toString())});
           return;
         }
@@ -389,10 +389,10 @@ bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& curso
 
 void ReplicaManager::wakeAfterFollowers() {
   for (const TopicPartition& where : std::exchange(startMoved_, {}))
-    if (Partition* partition = find(where)) progressed(*partition);
+    if (Partition* partition = find(where)) tryCompleteDelayed(*partition);
   for (const TopicPartition& where : std::exchange(wokenByFollowers_, {})) {
     Partition* partition = find(where);
-    if (partition != nullptr && partition->updateHighWatermark()) progressed(*partition);
+    if (partition != nullptr && partition->updateHighWatermark()) tryCompleteDelayed(*partition);
   }
 }
 
@@ -454,16 +454,16 @@ Result<std::int64_t> ReplicaManager::deleteRecords(const TopicPartition& where, 
   Partition* partition = find(where);
   if (partition == nullptr) return fail(whyMissing(where), where.toString());
   KLAMM_TRY_ASSIGN(const std::int64_t start, partition->deleteRecordsBefore(offset));
-  progressed(*partition, kEnoughBytes);
+  tryCompleteDelayed(*partition, kBytesToWakeAnyFetch);
   return start;
 }
 
 void ReplicaManager::awaitLowWatermark(const TopicPartition& where, std::int64_t offset, Millis timeout,
                                        InlineFunction<void(ErrorCode), 64> done) {
-  auto waiting = std::make_unique<WaitingDeletion>(*this, where, offset, std::move(done));
+  auto waiting = std::make_unique<DelayedDeleteRecords>(*this, where, offset, std::move(done));
   if (waiting->tryComplete()) return;
   purgatory_.add(purgatory_.newId(), std::move(waiting), {find(where)}, loop_.now() + timeout);
-  schedule();
+  scheduleExpiration();
 }
 
 void ReplicaManager::close() {
@@ -482,7 +482,7 @@ void ReplicaManager::markChanged(Partition& partition) {
   if (onChange_) onChange_(partition);
 }
 
-void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
+void ReplicaManager::tryCompleteDelayed(Partition& partition, std::uint64_t bytes) {
   markChanged(partition);
   std::vector<Purgatory::Id> waiting = purgatory_.watching(&partition);
   // A callback may remove the partition, so it is not used once the first one has run.
@@ -508,7 +508,7 @@ void ReplicaManager::expireAll(Partition& partition) {
   });
 }
 
-void ReplicaManager::schedule() {
+void ReplicaManager::scheduleExpiration() {
   const auto next = purgatory_.nextDeadline();
   if (!next || (timer_.isSet() && timerAt_ <= *next)) return;
   timerAt_ = *next;
@@ -519,7 +519,7 @@ void ReplicaManager::expireDue() {
   const TimePoint now = loop_.now();
   while (purgatory_.expireNext(now) && loop_.now() < now + TimeSlicer::kSlice) {
   }
-  schedule();  // fires immediately if more are due
+  scheduleExpiration();  // fires immediately if more are due
 }
 
 }  // namespace klamm::broker

@@ -199,7 +199,7 @@ class ReplicaManager {
   /// Wakes the consumers of a follower whose log or high watermark has changed.
   void onFollowed(Partition& partition, std::uint64_t bytes) {
     scheduleFlush(partition);
-    progressed(partition, bytes);
+    tryCompleteDelayed(partition, bytes);
   }
   /// Requests the replica's removal from the ISR if its disk caused the write failure.
   void onWriteFailed(const Partition& partition, const Error& error);
@@ -246,9 +246,9 @@ class ReplicaManager {
 
  private:
   friend class DelayedFetch;
-  struct WaitingAppend;
-  struct WaitingDeletion;
-  struct Reading;
+  struct DelayedProduce;
+  struct DelayedDeleteRecords;
+  struct FetchReadTask;
 
   bool append(const TopicPartition& partition, const Buffer& batches, const AppendParams& params,
               log::BatchValidation* checked, AppendCallback done);
@@ -256,10 +256,10 @@ class ReplicaManager {
   void appendLater(Partition& partition, const Buffer& batches, const AppendParams& params, AppendCallback done);
   /// Reads all partitions of the fetch, then responds or lets it wait.
   void read(std::unique_ptr<DelayedFetch> fetch);
-  void settle(std::unique_ptr<DelayedFetch> fetch);
+  void respondOrDelay(std::unique_ptr<DelayedFetch> fetch);
 
-  [[nodiscard]] FetchedPartition readOne(const FetchParams& params, const FetchPartition& wanted, std::uint64_t budget,
-                                         bool minOneMessage, bool isFirstRead);
+  [[nodiscard]] FetchedPartition readPartition(const FetchParams& params, const FetchPartition& wanted,
+                                               std::uint64_t budget, bool minOneMessage, bool isFirstRead);
   [[nodiscard]] FetchedPartition readLog(Partition& partition, const FetchPartition& wanted, std::int64_t upTo,
                                          std::uint64_t budget, bool minOneMessage, bool listsAborted = false);
   [[nodiscard]] FetchedPartition readForFollower(Partition& partition, std::int32_t follower,
@@ -268,14 +268,14 @@ class ReplicaManager {
   [[nodiscard]] FetchedPartition readForConsumer(Partition& partition, const FetchParams& params,
                                                  const FetchPartition& wanted, std::uint64_t budget,
                                                  bool minOneMessage);
-  void noteFollower(Partition& partition, const FetchParams& params, const FetchPartition& wanted);
+  void updateFollowerState(Partition& partition, const FetchParams& params, const FetchPartition& wanted);
   /// Advances the high watermarks after follower fetches, and wakes the requests that wait for them.
   void wakeAfterFollowers();
   void onAppended(Partition& partition, std::uint64_t bytes);
-  /// Tells the fetch sessions to read the partition again. progressed() and expireAll() call it.
+  /// Tells the fetch sessions to read the partition again. tryCompleteDelayed() and expireAll() call it.
   void markChanged(Partition& partition);
   /// Tries to complete the requests that wait on the partition.
-  void progressed(Partition& partition, std::uint64_t bytes = 0);
+  void tryCompleteDelayed(Partition& partition, std::uint64_t bytes = 0);
   void expireAll(Partition& partition);
   [[nodiscard]] Status open(const PartitionAssignment& assignment, const log::LogConfig& config);
   /// Forgets a partition and completes its waiting requests.
@@ -286,7 +286,7 @@ class ReplicaManager {
   /// Returns the error that keeps the leader from confirming its unsynced records, if any.
   [[nodiscard]] Error flushFailure(const Partition& partition) const;
   void saveCheckpoints();
-  void schedule();
+  void scheduleExpiration();
   void expireDue();
   void housekeep();
 
@@ -294,7 +294,7 @@ class ReplicaManager {
   log::LogManager& logs_;
   Executor& worker_;
   net::Loop& loop_;
-  TimeSlicer ownSlices_;
+  TimeSlicer ownSlicer_;
   TimeSlicer& slicer_;
   std::map<TopicPartition, std::unique_ptr<Partition>> partitions_;
   std::set<TopicPartition> offline_;    ///< partitions whose local replica cannot be opened or read

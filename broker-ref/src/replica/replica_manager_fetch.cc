@@ -17,13 +17,13 @@ namespace {
 }  // namespace
 
 /// A fetch whose partitions are read one after another. Threading: the ReplicaManager's loop.
-struct ReplicaManager::Reading {
+struct ReplicaManager::FetchReadTask {
   ReplicaManager* manager;
   std::unique_ptr<DelayedFetch> fetch;
 
   bool operator()() {
     if (fetch->readNext()) return true;
-    manager->settle(std::move(fetch));
+    manager->respondOrDelay(std::move(fetch));
     return false;
   }
   void postponed() { manager->reading_.emplace(fetch->id(), fetch.get()); }
@@ -38,9 +38,9 @@ Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<Fetch
   return id;
 }
 
-void ReplicaManager::read(std::unique_ptr<DelayedFetch> fetch) { slicer_.run(Reading{this, std::move(fetch)}); }
+void ReplicaManager::read(std::unique_ptr<DelayedFetch> fetch) { slicer_.run(FetchReadTask{this, std::move(fetch)}); }
 
-void ReplicaManager::settle(std::unique_ptr<DelayedFetch> fetch) {
+void ReplicaManager::respondOrDelay(std::unique_ptr<DelayedFetch> fetch) {
   if (!reading_.empty()) reading_.erase(fetch->id());
   if (!fetch->respondIfEnough()) {
     std::vector<Purgatory::Key> keys = fetch->keys();
@@ -49,7 +49,7 @@ void ReplicaManager::settle(std::unique_ptr<DelayedFetch> fetch) {
     const bool changed = fetch->mayBeEnough() && !keys.empty() && fetch->hasArrivals();
     purgatory_.add(id, std::move(fetch), std::move(keys), deadline);
     if (changed) purgatory_.tryOne(id, 0);  // data arrived for earlier partitions during the read
-    schedule();
+    scheduleExpiration();
   }
   wakeAfterFollowers();
 }
@@ -70,8 +70,8 @@ Partition* ReplicaManager::findIfIdle(const FetchParams& params, const FetchedPa
   return params.replicaId < 0 || partition->inSync().isInSyncAt(params.replicaId, end) ? partition : nullptr;
 }
 
-FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchPartition& wanted, std::uint64_t budget,
-                                         bool minOneMessage, bool isFirstRead) {
+FetchedPartition ReplicaManager::readPartition(const FetchParams& params, const FetchPartition& wanted,
+                                               std::uint64_t budget, bool minOneMessage, bool isFirstRead) {
   Partition* partition = find(wanted.partition);
   if (partition == nullptr) return rejected(whyMissing(wanted.partition));
   if (!wanted.topicId.isZero() && wanted.topicId != partition->topicId())
@@ -85,7 +85,7 @@ FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchP
     return rejected(ErrorCode::NotLeaderOrFollower);
   FetchedPartition result = readForFollower(*partition, params.replicaId, wanted, budget, minOneMessage);
   if (isFirstRead && params.mayJoinIsr) partition->inSync().noteActive(params.replicaId, loop_.now());
-  if (isFirstRead && matchesLog(result)) noteFollower(*partition, params, wanted);
+  if (isFirstRead && matchesLog(result)) updateFollowerState(*partition, params, wanted);
   return result;
 }
 
@@ -157,7 +157,8 @@ FetchedPartition ReplicaManager::readForConsumer(Partition& partition, const Fet
   return result;
 }
 
-void ReplicaManager::noteFollower(Partition& partition, const FetchParams& params, const FetchPartition& wanted) {
+void ReplicaManager::updateFollowerState(Partition& partition, const FetchParams& params,
+                                         const FetchPartition& wanted) {
   // We cannot check the follower's records below our log start for divergence. It must delete them before it may join
   // the ISR.
   const bool hasDeletedRecords = wanted.logStartOffset >= 0 && wanted.logStartOffset < partition.logStartOffset();

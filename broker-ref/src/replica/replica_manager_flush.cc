@@ -27,19 +27,19 @@ void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done don
   }
   // The partition's directory may be new, and no checkpoint may have synced its parent yet.
   if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(where)->path);
-  struct Flushing {
+  struct PendingFlush {
     TopicPartition partition;
     log::FlushJob job;
     FlushScheduler::Done done;
   };
-  auto shared = std::make_shared<Flushing>(Flushing{where, *std::move(job), std::move(done)});
+  auto shared = std::make_shared<PendingFlush>(PendingFlush{where, *std::move(job), std::move(done)});
   const auto sync = [shared] {
     shared->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
     return shared->job.run();
   };
   worker_.run(sync, lifetime_.guard([this, shared](const Status& outcome) {
-    Partition* still = find(shared->partition);
-    if (outcome && still != nullptr) still->log().flushed(shared->job);
+    Partition* current = find(shared->partition);
+    if (outcome && current != nullptr) current->log().flushed(shared->job);
     finishFlush(shared->partition, outcome, std::move(shared->done));
   }));
 }
@@ -49,7 +49,7 @@ void ReplicaManager::finishFlush(const TopicPartition& where, const Status& outc
   Partition* partition = find(where);
   if (partition == nullptr) return;
   partition->updateHighWatermark();
-  progressed(*partition);
+  tryCompleteDelayed(*partition);
 }
 
 void ReplicaManager::scheduleFlush(const Partition& partition) {

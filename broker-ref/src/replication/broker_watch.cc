@@ -11,7 +11,7 @@ namespace {
 constexpr Millis kShortDelay{10};
 constexpr Millis kLongDelay{1000};
 /// How long a dead broker waits for the verdict on others, which may have died with it.
-constexpr Millis kCommonFailure{30};
+constexpr Millis kCorrelatedFailureWait{30};
 constexpr auto kChannel = client::Channel::General;
 
 }  // namespace
@@ -38,7 +38,7 @@ void BrokerWatch::fenceGoneBrokers(TimePoint now) {
     isAnyUndecided |= watched.isUndecided;
     if (watched.isGone) firstGone = std::min(firstGone, watched.absentSince);
   }
-  if (isAnyUndecided && now < firstGone + kCommonFailure) return;
+  if (isAnyUndecided && now < firstGone + kCorrelatedFailureWait) return;
   for (const auto& [id, watched] : brokers_)
     if (watched.isGone) options_.controller.fence(id, watched.epoch, "its port refuses connections");
 }
@@ -53,7 +53,7 @@ bool BrokerWatch::mayBeReachable(const net::Endpoint& address) const {
 TimePoint BrokerWatch::check(const image::BrokerImage& broker, TimePoint now) {
   const net::Endpoint* address = options_.peers.addressOf(broker.id);
   if (address == nullptr) return TimePoint::max();
-  Watched& watched = brokers_[broker.id];
+  WatchedBroker& watched = brokers_[broker.id];
   if (watched.epoch != broker.epoch) watched = {.epoch = broker.epoch, .trustsRefusals = mayBeReachable(*address)};
   const client::ConnectionStatus status = options_.peers.network().status(broker.id, kChannel);
   const bool wasFenced = std::exchange(watched.isFenced, broker.fenced);

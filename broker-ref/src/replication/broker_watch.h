@@ -34,7 +34,7 @@ class BrokerWatch {
   void wake() { timer_.setAfter({}); }
 
  private:
-  struct Watched {
+  struct WatchedBroker {
     std::int64_t epoch = -1;
     bool trustsRefusals = false;
     bool isFenced = true;
@@ -54,7 +54,7 @@ class BrokerWatch {
   [[nodiscard]] bool mayBeReachable(const net::Endpoint& address) const;
 
   Options options_;
-  std::map<std::int32_t, Watched> brokers_;
+  std::map<std::int32_t, WatchedBroker> brokers_;
   Timer timer_;
 };
 

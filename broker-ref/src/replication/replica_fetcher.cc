@@ -56,7 +56,7 @@ void ReplicaFetcher::add(const Partition& partition) {
   timer_.setAt(start);  // postponed again if more partitions are added
 }
 
-Partition* ReplicaFetcher::find(const Key& key, const Following& following) const {
+Partition* ReplicaFetcher::find(const Key& key, const PartitionFetchState& following) const {
   Partition* partition = options_.replicas.find(key.topicId, key.partition);
   return partition != nullptr && partition->leaderEpoch() == following.leaderEpoch ? partition : nullptr;
 }
@@ -87,7 +87,7 @@ void ReplicaFetcher::wake() {
   options_.peers.network().disconnect(leader_, client::Channel::Fetch, Error(ErrorCode::Cancelled, "more to fetch"));
 }
 
-bool ReplicaFetcher::addPartitions(Draft& draft) {
+bool ReplicaFetcher::addPartitions(RequestDraft& draft) {
   protocol::FetchRequest& request = draft.request;
   const auto maxBytes = static_cast<std::int32_t>(options_.config.number("replica.fetch.max.bytes"));
   const TimePoint now = options_.loop.now();
@@ -100,7 +100,7 @@ bool ReplicaFetcher::addPartitions(Draft& draft) {
     const Key key = draft.keys[draft.visited++];
     Partition* partition = findOrDrop(key);
     if (partition == nullptr) continue;
-    Following& following = partitions_.at(key);
+    PartitionFetchState& following = partitions_.at(key);
     const bool isInSync = partition->isInSync(options_.brokerId);
     if (isInSync && following.hasMatched) following.mayMissDeletions = false;  // no response may follow its joining
     const bool isSlowed = !isInSync && throttle.covers(partition->topicPartition());
@@ -136,7 +136,7 @@ void ReplicaFetcher::fetch() {
     reviewAt_ = options_.loop.now() + FetchSessions::kRereadInterval;
     for (const auto& [key, following] : partitions_) session_.mark(key);
   }
-  Draft draft{session_.takeChanged(firstServed_), options_.replicas.followerThrottle().burstBytes()};
+  RequestDraft draft{session_.takeChanged(firstServed_), options_.replicas.followerThrottle().burstBytes()};
   options_.slicer.run(lifetime_.guard([this, draft = std::move(draft)]() mutable {
     if (addPartitions(draft)) return true;
     finish(draft);
@@ -144,7 +144,7 @@ void ReplicaFetcher::fetch() {
   }));
 }
 
-void ReplicaFetcher::finish(Draft& draft) {
+void ReplicaFetcher::finish(RequestDraft& draft) {
   if (!truncatedDirectories_.empty() || !unflushed_.empty() || options_.brokerEpoch < 0)
     for (const Key& key : draft.keys) session_.mark(key);
   if (!truncatedDirectories_.empty()) {
@@ -224,7 +224,7 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   const auto found = partitions_.find(key);
   if (found == partitions_.end() || !session_.contains(key)) return;
   session_.mark(key);
-  Following& following = found->second;
+  PartitionFetchState& following = found->second;
   Partition* partition = find(key, following);
   if (partition == nullptr) return;
   KLAMM_CHECK(!partition->isLeader());  // following may truncate, which lowers the high watermark
@@ -233,7 +233,7 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   if (partition->isInSync(options_.brokerId) || isBlank(partition->log())) following.mayMissDeletions = false;
   const auto followed = follow(partition->log(), following.leaderEpoch, following.hasMatched, fetched,
                                options_.loop.clock().wallMillis(), following.mayMissDeletions);
-  if (!followed || *followed != Followed::Appended) session_.remove(key);
+  if (!followed || *followed != FollowResult::Appended) session_.remove(key);
   if (!followed) {
     if (following.failures == kFailuresUntilWarning)
       options_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
@@ -243,21 +243,21 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
     return;
   }
   following.failures = 0;
-  following.hasMatched = *followed == Followed::Appended;
+  following.hasMatched = *followed == FollowResult::Appended;
   const std::uint64_t bytes = fetched.records ? fetched.records->size() : 0;
   if (bytes > 0 && !std::exchange(isServed_, true)) firstServed_ = key;
   ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   if (throttle.covers(partition->topicPartition())) throttle.record(bytes, options_.loop.now());
-  if (*followed != Followed::Appended) truncatedDirectories_.push_back(partition->log().directory());
-  if (*followed == Followed::Truncated) noteTruncation(partition->log(), committed);
-  if (*followed == Followed::Emptied)
+  if (*followed != FollowResult::Appended) truncatedDirectories_.push_back(partition->log().directory());
+  if (*followed == FollowResult::Truncated) logTruncation(partition->log(), committed);
+  if (*followed == FollowResult::Emptied)
     options_.log.info("{}: copying it again, because broker {} may have removed tombstones or markers that it lacks",
                       partition->log().name(), leader_);
   const bool hasMoved = partition->highWatermark() != committed || partition->logStartOffset() != start;
   if (bytes > 0 || hasMoved || !following.hasMatched) options_.replicas.onFollowed(*partition, bytes);
 }
 
-void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t committed) {
+void ReplicaFetcher::logTruncation(const log::PartitionLog& log, std::int64_t committed) {
   options_.log.info("{}: truncated to offset {} to match broker {}", log.name(), log.logEndOffset(), leader_);
   if (log.logEndOffset() < committed)
     options_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",

@@ -61,7 +61,7 @@ class ReplicaFetcher {
 
  private:
   using Key = FollowerSession::Key;
-  struct Following {
+  struct PartitionFetchState {
     std::int32_t leaderEpoch = -1;
     TimePoint notBefore = {};
     int failures = 0;
@@ -69,7 +69,7 @@ class ReplicaFetcher {
     bool mayMissDeletions = true;  ///< see follow()
   };
   /// A Fetch that is built in slices.
-  struct Draft {
+  struct RequestDraft {
     std::vector<Key> keys;        ///< the partitions to visit
     std::int32_t burstBytes = 0;  ///< remaining byte budget for throttled partitions
     std::size_t visited = 0;
@@ -80,21 +80,21 @@ class ReplicaFetcher {
     return {partition.topicId(), partition.topicPartition().partition};
   }
   /// Returns null if the replica is no longer a follower in this epoch.
-  [[nodiscard]] Partition* find(const Key& key, const Following& following) const;
+  [[nodiscard]] Partition* find(const Key& key, const PartitionFetchState& following) const;
   void wake();
   void fetch();
   /// Adds the next few partitions that are due. Returns false once all have been visited.
-  [[nodiscard]] bool addPartitions(Draft& draft);
+  [[nodiscard]] bool addPartitions(RequestDraft& draft);
   /// Returns the replica, or drops the partition and returns null if it no longer follows this leader.
   [[nodiscard]] Partition* findOrDrop(const Key& key);
   /// Sends the draft, unless something must happen first.
-  void finish(Draft& draft);
+  void finish(RequestDraft& draft);
   void send(protocol::FetchRequest request);
   /// Starts over with a new session.
   void resetSession();
   void onResponse(Result<protocol::FetchResponse> response);
   void apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched);
-  void noteTruncation(const log::PartitionLog& log, std::int64_t committed);
+  void logTruncation(const log::PartitionLog& log, std::int64_t committed);
   void syncTruncations();
   /// Flushes the partitions in unflushed_, then fetches.
   void flushLogs();
@@ -102,7 +102,7 @@ class ReplicaFetcher {
 
   Options options_;
   std::int32_t leader_;
-  std::map<Key, Following> partitions_;
+  std::map<Key, PartitionFetchState> partitions_;
   FollowerSession session_;
   TimePoint reviewAt_ = {};  ///< when all partitions are visited again
   /// The next Fetch starts after this partition. Only the first partition with records may get an oversized batch.

@@ -12,7 +12,7 @@ class FollowerAtLogStart : public testing::Test {
     EXPECT_FALSE(log_.append(log::test::idempotent(7, 0, 0, 3)).error);
     response_.logStartOffset = response_.highWatermark = 3;
   }
-  Followed apply(std::int32_t leaderEpoch, bool hasMatched) {
+  FollowResult apply(std::int32_t leaderEpoch, bool hasMatched) {
     return follow(*log_.log, leaderEpoch, hasMatched, response_, 0).value();
   }
   bool knowsProducer() { return log_->producers().all().contains(7); }
@@ -23,19 +23,19 @@ class FollowerAtLogStart : public testing::Test {
 };
 
 TEST_F(FollowerAtLogStart, ForgetsProducersThatANewLeaderCannotConfirm) {
-  EXPECT_EQ(apply(1, false), Followed::Truncated);
+  EXPECT_EQ(apply(1, false), FollowResult::Truncated);
   EXPECT_FALSE(knowsProducer());
   EXPECT_EQ(log_->logEndOffset(), 3);
-  EXPECT_EQ(apply(1, false), Followed::Appended) << "the log should be truncated only once";
+  EXPECT_EQ(apply(1, false), FollowResult::Appended) << "the log should be truncated only once";
 }
 
 TEST_F(FollowerAtLogStart, KeepsProducersIfItsLogMatchedBeforeTheDeletion) {
-  EXPECT_EQ(apply(1, true), Followed::Appended);
+  EXPECT_EQ(apply(1, true), FollowResult::Appended);
   EXPECT_TRUE(knowsProducer());
 }
 
 TEST_F(FollowerAtLogStart, KeepsProducersIfItsLastRecordCameFromThisLeader) {
-  EXPECT_EQ(apply(0, false), Followed::Appended);
+  EXPECT_EQ(apply(0, false), FollowResult::Appended);
   EXPECT_TRUE(knowsProducer());
 }
 
@@ -57,7 +57,7 @@ TEST_F(FollowerAtLogStart, StartsOverOnlyIfTheTruncatedRecordsMayHaveReplacedOth
   response_.divergingEpoch.epoch = 0;
   for (const auto& [end, kept] : {std::pair(4, 4), std::pair(3, 0)}) {
     response_.divergingEpoch.endOffset = end;
-    EXPECT_EQ(apply(1, false), Followed::Truncated);
+    EXPECT_EQ(apply(1, false), FollowResult::Truncated);
     EXPECT_EQ(log_->logEndOffset(), kept);
   }
 }
@@ -65,7 +65,7 @@ TEST_F(FollowerAtLogStart, StartsOverOnlyIfTheTruncatedRecordsMayHaveReplacedOth
 /// The leader's next batch is at offset 5.
 class FollowerAtGap : public FollowerAtLogStart {
  protected:
-  Followed fetch(std::int64_t deletionsGoneBelow, bool mayMissDeletions = true) {
+  FollowResult fetch(std::int64_t deletionsGoneBelow, bool mayMissDeletions = true) {
     response_.logStartOffset = 0;
     response_.highWatermark = 9;
     response_.snapshotId.endOffset = deletionsGoneBelow;
@@ -75,26 +75,26 @@ class FollowerAtGap : public FollowerAtLogStart {
 };
 
 TEST_F(FollowerAtGap, KeepsItsLogIfItHasEveryDeletionThatIsGone) {
-  EXPECT_EQ(fetch(3), Followed::Appended);
+  EXPECT_EQ(fetch(3), FollowResult::Appended);
   EXPECT_EQ(log_->compactionHistory().replacedBelow, 9);
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 0);
 }
 
 TEST_F(FollowerAtGap, AnyGapMayHideADeletionIfItLeadsWithoutTheRecordsThatCausedTheGap) {
-  ASSERT_EQ(fetch(0), Followed::Appended);
+  ASSERT_EQ(fetch(0), FollowResult::Appended);
   ASSERT_TRUE(log_->startLeaderEpoch(1));
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 6);
 }
 
-TEST_F(FollowerAtGap, StartsOverIfItLacksOne) { EXPECT_EQ(fetch(4), Followed::Emptied); }
+TEST_F(FollowerAtGap, StartsOverIfItLacksOne) { EXPECT_EQ(fetch(4), FollowResult::Emptied); }
 
-TEST_F(FollowerAtGap, StartsOverIfTheLeaderDoesNotSay) { EXPECT_EQ(fetch(-1), Followed::Emptied); }
+TEST_F(FollowerAtGap, StartsOverIfTheLeaderDoesNotSay) { EXPECT_EQ(fetch(-1), FollowResult::Emptied); }
 
 TEST_F(FollowerAtGap, AFreshCopyNotesTheMissingDeletionsBeforeItAppends) {
-  EXPECT_EQ(fetch(4, false), Followed::Postponed);
+  EXPECT_EQ(fetch(4, false), FollowResult::Postponed);
   EXPECT_EQ(log_->logEndOffset(), 3);
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 4);
-  EXPECT_EQ(fetch(4, false), Followed::Appended);
+  EXPECT_EQ(fetch(4, false), FollowResult::Appended);
 }
 
 TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {
@@ -140,21 +140,21 @@ TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
   header.store(bytes.data());
   protocol::FetchResponse::PartitionData response;
   response.records = BufferChain(Buffer::adopt(std::move(bytes)));
-  EXPECT_EQ(follow(*log_.log, 0, true, response, 0), Followed::Appended);
+  EXPECT_EQ(follow(*log_.log, 0, true, response, 0), FollowResult::Appended);
   EXPECT_EQ(log_->logEndOffset(), header.nextOffset());
   EXPECT_TRUE(disk_.has(fmt::format("{}/{:020}.log", log_->directory(), kJump)));
 }
 
 TEST_F(FollowerAtLogStart, KeepsItsOffsetsInOrderWhateverTheLeaderReports) {
   response_.logStartOffset = response_.highWatermark = INT64_MAX;
-  ASSERT_EQ(apply(0, true), Followed::Appended);
+  ASSERT_EQ(apply(0, true), FollowResult::Appended);
   response_.logStartOffset = response_.highWatermark = INT64_MIN;
-  ASSERT_EQ(apply(0, true), Followed::Appended);
+  ASSERT_EQ(apply(0, true), FollowResult::Appended);
   EXPECT_EQ(log_->logStartOffset(), 3);
   EXPECT_EQ(log_->highWatermark(), 3);
   response_.divergingEpoch.epoch = 0;
   response_.divergingEpoch.endOffset = 1;
-  ASSERT_EQ(apply(0, true), Followed::Truncated);
+  ASSERT_EQ(apply(0, true), FollowResult::Truncated);
   EXPECT_EQ(log_->logStartOffset(), 0);
   EXPECT_EQ(log_->logEndOffset(), 0);
 }
@@ -163,7 +163,7 @@ TEST_F(FollowerAtLogStart, AnOldSnapshotDoesNotRestoreForgottenProducers) {
   ASSERT_TRUE(log_->close());
   log_.log = log::test::LogUnderTest(disk_, {}, true).log;
   ASSERT_TRUE(knowsProducer());
-  ASSERT_EQ(apply(1, false), Followed::Truncated);
+  ASSERT_EQ(apply(1, false), FollowResult::Truncated);
   log_.log = log::test::LogUnderTest(disk_).log;
   EXPECT_FALSE(knowsProducer());
 }
