@@ -23,7 +23,7 @@ namespace klamm::test {
 /// Threading: the test's thread; callbacks run inside respond() and fail().
 class MockNetworkClient final : public client::NetworkClient {
  public:
-  struct Submitted {
+  struct SubmittedCall {
     client::NodeId node;
     client::Channel channel;
     std::unique_ptr<client::Call> call;
@@ -31,10 +31,10 @@ class MockNetworkClient final : public client::NetworkClient {
 
   /// A call of a known type, taken from the queue.
   template <class Request>
-  class Taken {
+  class TakenCall {
    public:
-    Taken() = default;
-    explicit Taken(Submitted submitted, std::int16_t version)
+    TakenCall() = default;
+    explicit TakenCall(SubmittedCall submitted, std::int16_t version)
         : node(submitted.node), channel(submitted.channel), call_(std::move(submitted.call)) {
       auto built = typed().request(version);
       if (built)
@@ -64,7 +64,7 @@ class MockNetworkClient final : public client::NetworkClient {
 
   /// Removes and returns the oldest waiting call, which must be a Request.
   template <class Request>
-  [[nodiscard]] Taken<Request> take() {
+  [[nodiscard]] TakenCall<Request> take() {
     if (pending_.empty()) {
       ADD_FAILURE() << "no request is pending";
       return {};
@@ -74,24 +74,24 @@ class MockNetworkClient final : public client::NetworkClient {
                     << static_cast<int>(pending_.front().call->key());
       return {};
     }
-    Submitted first = std::move(pending_.front());
+    SubmittedCall first = std::move(pending_.front());
     pending_.pop_front();
     const std::int16_t version = versionOf(first.node, *first.call);
-    return Taken<Request>(std::move(first), version);
+    return TakenCall<Request>(std::move(first), version);
   }
   /// Takes the oldest waiting call of this type, skipping other types. The result is false if there is none.
   template <class Request>
-  [[nodiscard]] Taken<Request> find() {
-    const auto at = std::find_if(pending_.begin(), pending_.end(), [](const Submitted& submitted) {
+  [[nodiscard]] TakenCall<Request> find() {
+    const auto at = std::find_if(pending_.begin(), pending_.end(), [](const SubmittedCall& submitted) {
       return dynamic_cast<client::TypedCall<Request>*>(submitted.call.get()) != nullptr;
     });
     if (at == pending_.end()) return {};
-    Submitted found = std::move(*at);
+    SubmittedCall found = std::move(*at);
     pending_.erase(at);
     const std::int16_t version = versionOf(found.node, *found.call);
-    return Taken<Request>(std::move(found), version);
+    return TakenCall<Request>(std::move(found), version);
   }
-  [[nodiscard]] const std::deque<Submitted>& pending() const { return pending_; }
+  [[nodiscard]] const std::deque<SubmittedCall>& pending() const { return pending_; }
 
   void setReady(client::NodeId node, bool ready) {
     if (ready)
@@ -104,12 +104,12 @@ class MockNetworkClient final : public client::NetworkClient {
   }
   void setVersion(client::NodeId node, protocol::ApiKey key, std::int16_t version) { versions_[{node, key}] = version; }
   [[nodiscard]] const std::map<client::NodeId, Node>& nodes() const { return nodes_; }
-  struct Disconnected {
+  struct Disconnection {
     client::NodeId node;
     client::Channel channel;
     Error reason;
   };
-  [[nodiscard]] const std::vector<Disconnected>& disconnects() const { return disconnects_; }
+  [[nodiscard]] const std::vector<Disconnection>& disconnects() const { return disconnects_; }
 
   void submit(client::NodeId node, client::Channel channel, std::unique_ptr<client::Call> call) override {
     pending_.push_back({node, channel, std::move(call)});
@@ -132,7 +132,7 @@ class MockNetworkClient final : public client::NetworkClient {
     if (const auto at = status_.find({node, channel}); at != status_.end()) return at->second;
     client::ConnectionStatus status;
     status.ready = !unready_.contains(node);
-    for (const Submitted& submitted : pending_)
+    for (const SubmittedCall& submitted : pending_)
       status.inFlight += submitted.node == node && submitted.channel == channel ? 1 : 0;
     return status;
   }
@@ -140,12 +140,12 @@ class MockNetworkClient final : public client::NetworkClient {
   /// Fails the waiting calls of the connection, in order.
   void disconnect(client::NodeId node, client::Channel channel, Error reason) override {
     disconnects_.push_back({node, channel, reason});
-    std::deque<Submitted> lost;
-    std::deque<Submitted> kept;
-    for (Submitted& submitted : pending_)
+    std::deque<SubmittedCall> lost;
+    std::deque<SubmittedCall> kept;
+    for (SubmittedCall& submitted : pending_)
       (submitted.node == node && submitted.channel == channel ? lost : kept).push_back(std::move(submitted));
     pending_ = std::move(kept);
-    for (Submitted& submitted : lost) submitted.call->fail(reason);
+    for (SubmittedCall& submitted : lost) submitted.call->fail(reason);
   }
   [[nodiscard]] std::optional<Result<std::int16_t>> version(client::NodeId node, protocol::ApiKey key) const override {
     if (const auto at = versions_.find({node, key}); at != versions_.end()) return Result<std::int16_t>(at->second);
@@ -158,12 +158,12 @@ class MockNetworkClient final : public client::NetworkClient {
     return at == versions_.end() ? call.maxVersion() : at->second;
   }
 
-  std::deque<Submitted> pending_;
+  std::deque<SubmittedCall> pending_;
   std::set<client::NodeId> unready_;
   std::map<std::pair<client::NodeId, client::Channel>, client::ConnectionStatus> status_;
   std::map<std::pair<client::NodeId, protocol::ApiKey>, std::int16_t> versions_;
   std::map<client::NodeId, Node> nodes_;
-  std::vector<Disconnected> disconnects_;
+  std::vector<Disconnection> disconnects_;
   std::string clusterId_;
 };
 
