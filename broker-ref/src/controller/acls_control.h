@@ -20,7 +20,7 @@ class AclCreation {
   using Request = protocol::CreateAclsRequest;
   AclCreation(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<protocol::CreateAclsResponse> outcome;
+  ControllerResult<protocol::CreateAclsResponse> outcome;
 
  private:
   [[nodiscard]] Status create(const image::Acl& acl);
@@ -39,7 +39,7 @@ class AclDeletion {
   using MatchingAcl = protocol::DeleteAclsResponse::DeleteAclsMatchingAcl;
   AclDeletion(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<protocol::DeleteAclsResponse> outcome;
+  ControllerResult<protocol::DeleteAclsResponse> outcome;
 
  private:
   [[nodiscard]] Status remove(const image::AclFilter& filter, std::vector<MatchingAcl>& listed);

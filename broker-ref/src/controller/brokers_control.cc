@@ -38,9 +38,10 @@ namespace {
 using image::contains;
 
 /// Assigns the replicas of a starting broker to its log directories.
-class Assignment {
+class DirectoryAssigner {
  public:
-  Assignment(const image::ClusterImage& image, const BrokerRegistration& broker, const std::vector<Uuid>& missing)
+  DirectoryAssigner(const image::ClusterImage& image, const BrokerRegistration& broker,
+                    const std::vector<Uuid>& missing)
       : broker_(broker), missing_(missing), chooser_(image, {}) {}
 
   [[nodiscard]] Uuid directoryOf(const TopicPartition& partition, const Uuid& topicId, const Uuid& assigned) {
@@ -75,7 +76,7 @@ Result<RecordList> leadershipRecords(const image::ClusterImage& image, const Bro
                                      const std::vector<Uuid>& missing) {
   const std::int32_t broker = registration.id;
   RecordList records;
-  Assignment assignment(image, registration, missing);
+  DirectoryAssigner assignment(image, registration, missing);
   for (const auto& topic : image.topics()) {
     for (std::size_t p = 0; p < topic->partitions.size(); ++p) {
       const image::PartitionImage& partition = topic->partitions[p];
@@ -103,9 +104,9 @@ Result<RecordList> leadershipRecords(const image::ClusterImage& image, const Bro
   return records;
 }
 
-Outcome<protocol::AllocateProducerIdsResponse> allocateProducerIds(
+ControllerResult<protocol::AllocateProducerIdsResponse> allocateProducerIds(
     const ControlContext& context, const protocol::AllocateProducerIdsRequest& request) {
-  Outcome<protocol::AllocateProducerIdsResponse> outcome;
+  ControllerResult<protocol::AllocateProducerIdsResponse> outcome;
   const image::BrokerImage* broker = context.image.broker(request.brokerId);
   const std::int64_t first = context.image.nextProducerId();
   if (broker == nullptr || broker->epoch != request.brokerEpoch) {

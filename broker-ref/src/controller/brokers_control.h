@@ -38,7 +38,7 @@ inline constexpr std::int32_t kProducerIdBlock = 1000;
 /// would hide the loss. `image` must include the registration.
 [[nodiscard]] Result<RecordList> leadershipRecords(const image::ClusterImage& image, const BrokerRegistration& broker,
                                                    const std::vector<Uuid>& missing);
-[[nodiscard]] Outcome<protocol::AllocateProducerIdsResponse> allocateProducerIds(
+[[nodiscard]] ControllerResult<protocol::AllocateProducerIdsResponse> allocateProducerIds(
     const ControlContext& context, const protocol::AllocateProducerIdsRequest& request);
 
 struct ProducerIdAllocation {
@@ -46,7 +46,7 @@ struct ProducerIdAllocation {
   ProducerIdAllocation(const ControlContext& context, const Request& request)
       : outcome(allocateProducerIds(context, request)) {}
   static bool step() { return false; }
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 };
 
 }  // namespace klamm::broker::controller

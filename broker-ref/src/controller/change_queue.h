@@ -123,7 +123,7 @@ class ChangeQueue::ChangeWork final : public Work {
  private:
   static constexpr std::size_t kReplayedPerStep = 100;
   /// Read-only requests, and changes that nodes retry by themselves, need no proof of leadership.
-  static constexpr bool kIsRoutine = requires { Change::kIsRoutine; };
+  static constexpr bool kSkipsLeadershipProof = requires { Change::kSkipsLeadershipProof; };
 
   /// Replays some records, and appends them all after the last. Invalid records thus never reach the log. Returns true
   /// if records remain.
@@ -137,7 +137,7 @@ class ChangeQueue::ChangeWork final : public Work {
     if (!waitsForCommit()) return false;
     // Before reporting that nothing needs to change, commit a no-op record. This proves that this node is still the
     // leader, and therefore that its metadata is current. A request whose entries were all denied reports nothing.
-    const bool needsProof = !kIsRoutine && !std::empty(entriesOf(change_->outcome.response));
+    const bool needsProof = !kSkipsLeadershipProof && !std::empty(entriesOf(change_->outcome.response));
     if (needsProof && list.empty() && images.workingEnd() == endBefore && !context_->quorum->isSoleVoter())
       KLAMM_TRY(list.add(protocol::NoOpRecord(), 0));
     const auto& records = list.values();

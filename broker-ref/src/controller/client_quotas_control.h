@@ -16,7 +16,7 @@ class ClientQuotaChange {
   using Request = protocol::AlterClientQuotasRequest;
   ClientQuotaChange(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<protocol::AlterClientQuotasResponse> outcome;
+  ControllerResult<protocol::AlterClientQuotasResponse> outcome;
 
  private:
   void alter(const Request::EntryData& entry);

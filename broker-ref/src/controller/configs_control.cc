@@ -88,7 +88,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
   }
 }
 
-[[nodiscard]] Status checkOne(const image::ConfigResource& resource, std::string_view name, std::string_view value) {
+[[nodiscard]] Status checkConfig(const image::ConfigResource& resource, std::string_view name, std::string_view value) {
   if (resource.type == image::ConfigResourceType::Topic) return checkTopicConfig(name, value);
   if (resource.type == image::ConfigResourceType::Broker) return checkBrokerConfig(resource, name, value);
   KLAMM_TRY(checkLength(value));
@@ -99,7 +99,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
 [[nodiscard]] Status checkAll(const ControlContext& context, const image::ConfigResource& resource,
                               const std::set<std::string_view>& requested, const image::ConfigMap& after) {
   for (const auto& [name, value] : after)
-    if (requested.contains(name)) KLAMM_TRY(checkOne(resource, name, value));
+    if (requested.contains(name)) KLAMM_TRY(checkConfig(resource, name, value));
   if (resource.type == image::ConfigResourceType::Group)
     return config::checkGroupConfigsTogether(after, context.config);
   if (resource.type != image::ConfigResourceType::Topic) return {};
@@ -380,7 +380,7 @@ template <class Request>
 bool ConfigChange<Request>::step() {
   if (next_ == request_.resources.size()) return false;
   const auto& requested = request_.resources[next_++];
-  int& named = named_[{requested.resourceType, requested.resourceName}];
+  int& named = occurrences_[{requested.resourceType, requested.resourceName}];
   if (!counted_) {
     ++named;
     if (next_ < request_.resources.size()) return true;

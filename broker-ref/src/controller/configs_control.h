@@ -46,14 +46,14 @@ class ConfigChange {
   using Response = typename Request::Response;
   ConfigChange(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<Response> outcome;
+  ControllerResult<Response> outcome;
 
  private:
   const ControlContext& context_;
   const Request& request_;
   std::size_t next_ = 0;
   bool counted_ = false;
-  std::map<std::pair<std::int8_t, std::string_view>, int> named_;  ///< occurrences in the request
+  std::map<std::pair<std::int8_t, std::string_view>, int> occurrences_;  ///< occurrences in the request
 };
 extern template class ConfigChange<protocol::IncrementalAlterConfigsRequest>;
 extern template class ConfigChange<protocol::AlterConfigsRequest>;

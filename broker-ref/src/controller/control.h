@@ -68,7 +68,7 @@ class RecordList {
 };
 
 template <class Response>
-struct Outcome {
+struct ControllerResult {
   RecordList records = {};
   Response response = {};
 };
@@ -83,10 +83,10 @@ struct InternalResponse {
 ///     class TopicCreation {
 ///       TopicCreation(const ControlContext&, const protocol::CreateTopicsRequest&);    // both outlive it
 ///       bool step();                                                                    // false when done
-///       Outcome<protocol::CreateTopicsResponse> outcome;
+///       ControllerResult<protocol::CreateTopicsResponse> outcome;
 ///     };
 ///
-/// A change that only reads, or that nodes retry by themselves, also declares kIsRoutine; see ChangeQueue.
+/// A change that only reads, or that nodes retry by themselves, also declares kSkipsLeadershipProof; see ChangeQueue.
 ///
 /// This function runs all steps at once.
 template <class Change, class Request>

@@ -11,12 +11,12 @@ namespace klamm::broker::controller {
 namespace {
 
 /// A broker key in another unit. The key in config.def takes precedence; `factor` converts to its unit.
-struct Unit {
+struct UnitSynonym {
   std::string_view of = {};
   std::string_view key = {};
   std::int64_t factor = 1;
 };
-constexpr auto kUnits = std::to_array<Unit>({
+constexpr auto kUnitSynonyms = std::to_array<UnitSynonym>({
     {"log.retention.ms", "log.retention.minutes", 60'000},
     {"log.retention.ms", "log.retention.hours", 3'600'000},
     {"log.retention.minutes", "log.retention.hours", 60},
@@ -28,30 +28,31 @@ constexpr auto kUnits = std::to_array<Unit>({
 }  // namespace
 
 /// Adds the sources of a broker key, highest precedence first.
-void ConfigView::addBrokerPlaces(std::string_view key, std::vector<ConfigSynonym>& places) const {
+void ConfigView::addBrokerSynonyms(std::string_view key, std::vector<ConfigSynonym>& synonyms) const {
   const auto add = [&](const auto& map, ConfigSource source) {
     const auto found = map.find(key);  // the file was checked at the start
     if (found != map.end() && (source == ConfigSource::StaticBroker || config::checkBrokerValue(key, found->second)))
-      places.push_back({found->first, found->second, source});
+      synonyms.push_back({found->first, found->second, source});
   };
   add(image_.configs({image::ConfigResourceType::Broker, std::to_string(brokerId_)}), ConfigSource::DynamicBroker);
   add(image_.configs({image::ConfigResourceType::Broker, ""}), ConfigSource::DynamicDefaultBroker);
   add(file_.entries(), ConfigSource::StaticBroker);
   if (const config::ConfigRow* row = config::findBrokerRow(key); row != nullptr && row->defaultValue != nullptr)
-    places.push_back({std::string(key), row->defaultValue, ConfigSource::Default});
+    synonyms.push_back({std::string(key), row->defaultValue, ConfigSource::Default});
 }
 
 EffectiveConfig ConfigView::brokerConfig(std::string_view key) const {
   EffectiveConfig effective{config::findAnyBrokerRow(key), key};
-  addBrokerPlaces(key, effective.synonyms);
+  addBrokerSynonyms(key, effective.synonyms);
   if (effective.synonyms.empty()) return effective;
   const ConfigSynonym& first = effective.synonyms.front();
   const config::ConfigRow* const row = config::findBrokerRow(key);
   effective.value = row == nullptr ? first.value : config::plainValue(*row, first.value);
   effective.source = first.source;
-  if (effective.row != nullptr && effective.row->name != key) addBrokerPlaces(effective.row->name, effective.synonyms);
-  for (const Unit& unit : kUnits)
-    if (unit.of == key) addBrokerPlaces(unit.key, effective.synonyms);
+  if (effective.row != nullptr && effective.row->name != key)
+    addBrokerSynonyms(effective.row->name, effective.synonyms);
+  for (const UnitSynonym& unit : kUnitSynonyms)
+    if (unit.of == key) addBrokerSynonyms(unit.key, effective.synonyms);
   return effective;
 }
 
@@ -64,7 +65,7 @@ EffectiveConfig ConfigView::inherit(const config::ConfigRow& row, const image::C
   effective.name = row.name;
   if (row.synonym.empty() && source == ConfigSource::Group)
     effective.synonyms = {{std::string(row.name), row.defaultValue}};
-  for (const Unit& unit : kUnits) {
+  for (const UnitSynonym& unit : kUnitSynonyms) {
     if (effective.value || unit.of != row.synonym) continue;
     const EffectiveConfig coarse = brokerConfig(unit.key);
     if (coarse.value)

@@ -64,7 +64,7 @@ class ConfigView {
   [[nodiscard]] std::string topicText(config::TopicKey key, const image::ConfigMap& own) const;
 
  private:
-  void addBrokerPlaces(std::string_view key, std::vector<ConfigSynonym>& places) const;
+  void addBrokerSynonyms(std::string_view key, std::vector<ConfigSynonym>& synonyms) const;
   [[nodiscard]] EffectiveConfig inherit(const config::ConfigRow& row, const image::ConfigMap& own,
                                         ConfigSource source) const;
 

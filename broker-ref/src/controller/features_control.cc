@@ -19,7 +19,7 @@
 namespace klamm::broker::controller {
 namespace {
 
-using Wanted = protocol::UpdateFeaturesRequest::FeatureUpdateKey;
+using FeatureUpdateKey = protocol::UpdateFeaturesRequest::FeatureUpdateKey;
 enum UpgradeType : std::int8_t { kUpgrade = 1, kSafeDowngrade = 2, kUnsafeDowngrade = 3 };
 
 constexpr std::size_t kMaxUpdates = 1000;
@@ -33,7 +33,7 @@ constexpr std::int16_t kReversibleLevel = 31;
 }
 
 /// Eligible leader replicas require a cluster-wide default for min.insync.replicas.
-[[nodiscard]] Status shareMinInSync(const ControlContext& context, RecordList& records) {
+[[nodiscard]] Status makeMinInSyncClusterWide(const ControlContext& context, RecordList& records) {
   protocol::ConfigRecord record;
   record.resourceType = static_cast<std::int8_t>(image::ConfigResourceType::Broker);
   record.name = kMinInSyncReplicas;
@@ -56,23 +56,23 @@ constexpr std::int16_t kReversibleLevel = 31;
   record.featureLevel = level;
   KLAMM_TRY(records.add(record, 0));
   if (name != image::kElrVersion) return {};
-  return level > 0 ? shareMinInSync(context, records) : clearElr(context.image, {}, records);
+  return level > 0 ? makeMinInSyncClusterWide(context, records) : clearElr(context.image, {}, records);
 }
 
 // Tools print these messages, so they match Apache Kafka's wording.
-[[nodiscard]] Status reject(const Wanted& wanted, std::string_view why) {
+[[nodiscard]] Status reject(const FeatureUpdateKey& wanted, std::string_view why) {
   return fail(ErrorCode::InvalidUpdateVersion, fmt::format("Invalid update version {} for feature {}. {}",
                                                            wanted.maxVersionLevel, shortened(wanted.feature), why));
 }
 
-[[nodiscard]] Status checkRange(const Wanted& wanted, std::string_view kind, std::int32_t id,
+[[nodiscard]] Status checkRange(const FeatureUpdateKey& wanted, std::string_view kind, std::int32_t id,
                                 image::FeatureRange range) {
   if (wanted.maxVersionLevel >= range.min && wanted.maxVersionLevel <= range.max) return {};
   if (range.max == 0) return reject(wanted, fmt::format("{} {} does not support this feature.", kind, id));
   return reject(wanted, fmt::format("{} {} only supports versions {}-{}", kind, id, range.min, range.max));
 }
 
-[[nodiscard]] Status checkSupport(const ControlContext& context, const Wanted& wanted) {
+[[nodiscard]] Status checkSupport(const ControlContext& context, const FeatureUpdateKey& wanted) {
   const auto rangeIn = [&](const std::map<std::string, image::FeatureRange>& features) {
     const auto found = features.find(wanted.feature);
     return found == features.end() ? image::FeatureRange() : found->second;
@@ -90,7 +90,7 @@ constexpr std::int16_t kReversibleLevel = 31;
   return {};
 }
 
-[[nodiscard]] Status checkDirection(const Wanted& wanted, std::int16_t present) {
+[[nodiscard]] Status checkDirection(const FeatureUpdateKey& wanted, std::int16_t present) {
   const std::int16_t level = wanted.maxVersionLevel;
   const bool isUpgrade = wanted.upgradeType == kUpgrade && !wanted.allowDowngrade;
   if (level > present && !isUpgrade) return reject(wanted, "Can't downgrade to a newer version.");
@@ -148,7 +148,7 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
 
 FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& request) {
   const Status status = updateAll(context, request);
-  for (const Wanted& wanted : request.featureUpdates)
+  for (const FeatureUpdateKey& wanted : request.featureUpdates)
     outcome.response.results.push_back({.feature = wanted.feature,
                                         .errorCode = ErrorCode::None,
                                         .errorMessage = std::nullopt,
@@ -166,17 +166,17 @@ FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& reque
 
 /// As in Kafka, only the last entry for each feature counts.
 Status FeatureUpdate::updateAll(const ControlContext& context, const Request& request) {
-  std::map<std::string_view, const Wanted*> lastEntries;
-  for (const Wanted& wanted : request.featureUpdates) {
+  std::map<std::string_view, const FeatureUpdateKey*> lastEntries;
+  for (const FeatureUpdateKey& wanted : request.featureUpdates) {
     lastEntries[wanted.feature] = &wanted;
     if (lastEntries.size() > kMaxUpdates) return fail(ErrorCode::InvalidRequest, "too many features");
   }
-  for (const Wanted& wanted : request.featureUpdates)
+  for (const FeatureUpdateKey& wanted : request.featureUpdates)
     if (lastEntries.at(wanted.feature) == &wanted) KLAMM_TRY(update(context, wanted));
   return {};
 }
 
-Status FeatureUpdate::update(const ControlContext& context, const Wanted& wanted) {
+Status FeatureUpdate::update(const ControlContext& context, const FeatureUpdateKey& wanted) {
   if (wanted.upgradeType < kUpgrade || wanted.upgradeType > kUnsafeDowngrade)
     return reject(wanted, "The controller does not support the given upgrade type.");
   if (wanted.maxVersionLevel < 0) return reject(wanted, "A feature version cannot be less than 0.");

@@ -25,7 +25,7 @@ Status ImagePipeline::replayInto(image::ImageBuilder& builder, const Buffer& val
 
 void ImagePipeline::advance(image::ImageBuilder& builder, std::int32_t epoch, std::int64_t end) {
   KLAMM_CHECK(end > workingEnd_);
-  Pending pending{.end = end};
+  PendingImage pending{.end = end};
   std::tie(pending.image, pending.delta) = builder.finish(epoch);
   working_ = pending.image;
   workingEnd_ = end;
@@ -98,7 +98,7 @@ void ImagePipeline::publishNext() {
   if (std::exchange(isDraining_, true)) return;  // reentrant call
   while (!isPublishing_ && !pending_.empty() && pending_.front().end <= highWatermark_) {
     isPublishing_ = true;
-    Pending& next = pending_.front();
+    PendingImage& next = pending_.front();
     const bool hasChanged = next.image != committed_;
     committed_ = next.image;
     publishedEnd_ = next.end;
@@ -137,20 +137,20 @@ void ImagePipeline::rollBack() {
 
 void ImagePipeline::failAll(ErrorCode error) {
   working_ = committed_;
-  for (const Pending& pending : std::exchange(pending_, {}))
+  for (const PendingImage& pending : std::exchange(pending_, {}))
     if (pending.respond) pending.respond(error);
 }
 
 void ImagePipeline::expire(TimePoint now) {
   std::vector<Respond> late;
-  for (Pending& pending : pending_)
+  for (PendingImage& pending : pending_)
     if (pending.respond && pending.deadline <= now) late.push_back(std::exchange(pending.respond, {}));
   for (const Respond& respond : late) respond(ErrorCode::RequestTimedOut);
 }
 
 std::optional<TimePoint> ImagePipeline::nextDeadline() const {
   std::optional<TimePoint> next;
-  for (const Pending& pending : pending_)
+  for (const PendingImage& pending : pending_)
     if (pending.respond && (!next || pending.deadline < *next)) next = pending.deadline;
   return next;
 }

@@ -31,7 +31,8 @@ class ImagePipeline {
   using ImagePtr = std::shared_ptr<const image::ClusterImage>;
   /// The listener must call `applied` after it has acted on the image. This releases the responses that depend on the
   /// image, and allows the next image to be published.
-  using Published = std::function<void(ImagePtr image, image::ImageDelta delta, InlineFunction<void(), 64> applied)>;
+  using PublishListener =
+      std::function<void(ImagePtr image, image::ImageDelta delta, InlineFunction<void(), 64> applied)>;
   /// Sends a response that has waited for a commit. Called once, with None or an error.
   using Respond = std::function<void(ErrorCode)>;
 
@@ -39,7 +40,7 @@ class ImagePipeline {
   ImagePipeline(raft::MetadataLog& metadata, raft::RaftDriver& raft, std::function<void()> deadlineChanged)
       : metadata_(metadata), raft_(raft), deadlineChanged_(std::move(deadlineChanged)) {}
 
-  void onPublished(Published listener) { published_ = std::move(listener); }
+  void onPublished(PublishListener listener) { published_ = std::move(listener); }
 
   /// Returns the image that includes uncommitted records, and the end offset of its records.
   [[nodiscard]] const ImagePtr& working() const noexcept { return working_; }
@@ -80,7 +81,7 @@ class ImagePipeline {
   void close() noexcept { pending_.clear(); }
 
  private:
-  struct Pending {
+  struct PendingImage {
     std::int64_t end = 0;  ///< the end offset of the image's records
     ImagePtr image = {};
     image::ImageDelta delta = {};
@@ -96,13 +97,13 @@ class ImagePipeline {
   raft::MetadataLog& metadata_;
   raft::RaftDriver& raft_;
   std::function<void()> deadlineChanged_;
-  Published published_;
+  PublishListener published_;
   ImagePtr working_ = std::make_shared<image::ClusterImage>();
   ImagePtr committed_ = working_;
   std::int64_t workingEnd_ = 0;
   std::int64_t publishedEnd_ = 0;
   std::int64_t highWatermark_ = -1;
-  std::deque<Pending> pending_;  ///< sorted by offset
+  std::deque<PendingImage> pending_;  ///< sorted by offset
   std::unordered_set<Uuid> deletedTopics_;
   bool collectsDeleted_ = true;
   bool isPublishing_ = false;  ///< the listener is applying pending_.front()

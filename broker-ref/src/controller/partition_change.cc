@@ -50,16 +50,16 @@ void PartitionChange::takeOffline(std::int32_t broker) {
   if (rules_.hasElr || next_.isr.size() > 1) std::erase(next_.isr, broker);
 }
 
-void PartitionChange::distrust(std::int32_t broker) {
+void PartitionChange::takeOfflineUncleanly(std::int32_t broker) {
   takeOffline(broker);
-  distrusted_ = broker;
+  uncleanBroker_ = broker;
 }
 
 void PartitionChange::setDirectory(std::int32_t id, const Uuid& directory) {
   next_.directories.resize(next_.replicas.size());
   for (std::size_t i = 0; i < next_.replicas.size(); ++i)
     if (next_.replicas[i] == id) next_.directories[i] = directory;
-  if (!contains(image_.broker(id)->logDirs, directory)) distrust(id);
+  if (!contains(image_.broker(id)->logDirs, directory)) takeOfflineUncleanly(id);
 }
 
 void PartitionChange::setIsr(std::vector<std::int32_t> isr) {
@@ -119,7 +119,7 @@ void PartitionChange::updateElr() {
   if (rules_.hasElr) elr.insert(elr.end(), before_.isr.begin(), before_.isr.end());
   std::erase_if(
       elr, [this](std::int32_t replica) { return contains(next_.isr, replica) || !contains(next_.replicas, replica); });
-  std::erase(elr, distrusted_);
+  std::erase(elr, uncleanBroker_);
 }
 
 void PartitionChange::elect() {

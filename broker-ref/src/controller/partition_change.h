@@ -48,7 +48,7 @@ class PartitionChange {
   /// Call when the replica's broker is fenced or its disk has failed.
   void takeOffline(std::int32_t broker);
   /// Like takeOffline(), but the replica may also have lost records that it acknowledged.
-  void distrust(std::int32_t broker);
+  void takeOfflineUncleanly(std::int32_t broker);
   /// Call when the broker is being unfenced.
   void bringOnline(std::int32_t broker) noexcept { online_ = broker; }
   /// Records the log directory that holds a registered broker's replica. The replica is lost if that one is offline.
@@ -84,7 +84,7 @@ class PartitionChange {
   image::PartitionImage next_;
   std::vector<std::int32_t> offline_;
   std::int32_t online_ = -1;
-  std::int32_t distrusted_ = -1;
+  std::int32_t uncleanBroker_ = -1;
   bool prefersFirst_ = false;
   bool isIsrSet_ = false;
 };

@@ -20,7 +20,7 @@ class Reassignment {
   using Request = protocol::AlterPartitionReassignmentsRequest;
   Reassignment(const ControlContext& context, const Request& request);
   bool step();
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 
  private:
   [[nodiscard]] Status change(const std::string& topicName, const Request::ReassignablePartition& requested);
@@ -38,11 +38,11 @@ class Reassignment {
 /// Lists the reassignments in progress. Threading: one thread.
 class ReassignmentListing {
  public:
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   using Request = protocol::ListPartitionReassignmentsRequest;
   ReassignmentListing(const ControlContext& context, const Request& request);
   bool step();
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 
  private:
   void add(const image::TopicImage* topic, std::int32_t index);

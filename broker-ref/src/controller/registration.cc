@@ -28,12 +28,12 @@ using image::PartitionImage;
   return [broker](const PartitionImage& partition) { return contains(partition.replicas, broker); };
 }
 
-[[nodiscard]] Status takeLeadership(const ControlContext& context, std::int32_t broker, RecordList& records) {
+[[nodiscard]] Status takeReplicasOffline(const ControlContext& context, std::int32_t broker, RecordList& records) {
   return changePartitions(context, records, hasReplicaOn(broker), [&](auto& change) { change.takeOffline(broker); });
 }
 
 /// Makes a returning broker the leader of the leaderless partitions that it is eligible to lead.
-[[nodiscard]] Status giveLeadership(const ControlContext& context, std::int32_t broker, RecordList& records) {
+[[nodiscard]] Status bringReplicasOnline(const ControlContext& context, std::int32_t broker, RecordList& records) {
   return changePartitions(context, records, hasReplicaOn(broker), [&](auto& change) { change.bringOnline(broker); });
 }
 
@@ -41,8 +41,9 @@ using image::PartitionImage;
                                      RecordList& records) {
   const std::int32_t id = request.brokerId;
   const image::BrokerImage* before = context.image.broker(id);
-  if (before != nullptr && request.previousBrokerEpoch == before->epoch) return takeLeadership(context, id, records);
-  return changePartitions(context, records, hasReplicaOn(id), [&](auto& change) { change.distrust(id); });
+  if (before != nullptr && request.previousBrokerEpoch == before->epoch)
+    return takeReplicasOffline(context, id, records);
+  return changePartitions(context, records, hasReplicaOn(id), [&](auto& change) { change.takeOfflineUncleanly(id); });
 }
 
 /// Adds no records for directory failures that are already known.
@@ -60,7 +61,7 @@ using image::PartitionImage;
     const Uuid directory = partition.directoryOf(broker.id);
     return !directory.isZero() && !contains(record.logDirs, directory);
   };
-  return changePartitions(context, records, isLost, [&](auto& change) { change.distrust(broker.id); });
+  return changePartitions(context, records, isLost, [&](auto& change) { change.takeOfflineUncleanly(broker.id); });
 }
 
 [[nodiscard]] Status addFencing(const image::BrokerImage& broker, bool isFenced, RecordList& records) {
@@ -169,11 +170,11 @@ BrokerHeartbeatChange::BrokerHeartbeatChange(const ControlContext& context, cons
   Status made;
   if (leaves && !broker->fenced) {
     made = addFencing(*broker, true, outcome.records);
-    if (made) made = takeLeadership(context, broker->id, outcome.records);
+    if (made) made = takeReplicasOffline(context, broker->id, outcome.records);
     response.isFenced = true;
   } else if (!leaves && broker->fenced && response.isCaughtUp) {
     made = addFencing(*broker, false, outcome.records);
-    if (made) made = giveLeadership(context, broker->id, outcome.records);
+    if (made) made = bringReplicasOnline(context, broker->id, outcome.records);
     response.isFenced = false;
   } else {
     made = failDirectories(context, *broker, request.offlineLogDirs, outcome.records);
@@ -229,7 +230,7 @@ BrokerRemoval::BrokerRemoval(const ControlContext& context, const Request& reque
   protocol::UnregisterBrokerRecord record;
   record.brokerId = broker->id;
   record.brokerEpoch = broker->epoch;
-  const auto forget = [&](PartitionChange& change) { change.distrust(broker->id); };
+  const auto forget = [&](PartitionChange& change) { change.takeOfflineUncleanly(broker->id); };
   const bool made =
       changePartitions(context, outcome.records, hasReplicaOn(broker->id), forget) && outcome.records.add(record, 0);
   if (made) return;

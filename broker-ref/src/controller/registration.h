@@ -19,36 +19,36 @@ namespace klamm::broker::controller {
 /// Rejects a process while another one holds the id. A restarted broker gets it once the old process has been fenced.
 class RegisterBrokerChange {
  public:
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   using Request = protocol::BrokerRegistrationRequest;
   RegisterBrokerChange(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<protocol::BrokerRegistrationResponse> outcome;
+  ControllerResult<protocol::BrokerRegistrationResponse> outcome;
 };
 
 /// Handles a heartbeat. A broker that has caught up is unfenced and leads the partitions that no other broker can lead.
 /// A broker that wants to shut down gives up its leadership first.
 class BrokerHeartbeatChange {
  public:
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   using Request = protocol::BrokerHeartbeatRequest;
   BrokerHeartbeatChange(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<protocol::BrokerHeartbeatResponse> outcome;
+  ControllerResult<protocol::BrokerHeartbeatResponse> outcome;
 };
 
 /// Fences brokers that have been silent for broker.session.timeout.ms, or whose ports refuse connections. Brokers that
 /// have died together are fenced together, so that none of them is elected in place of another.
 class BrokerFencing {
  public:
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   struct Request {
     std::map<std::int32_t, std::int64_t>
         epochs;  ///< a broker is not fenced if it has since registered with a newer one
   };
   BrokerFencing(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<InternalResponse> outcome;
+  ControllerResult<InternalResponse> outcome;
 };
 
 /// Registers a new controller process with its listeners and supported feature levels.
@@ -57,7 +57,7 @@ class RegisterControllerChange {
   using Request = protocol::ControllerRegistrationRequest;
   RegisterControllerChange(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<protocol::ControllerRegistrationResponse> outcome;
+  ControllerResult<protocol::ControllerRegistrationResponse> outcome;
 };
 
 /// Removes a broker that will not return. If it is still running, it stops. It may start and register again.
@@ -66,7 +66,7 @@ class BrokerRemoval {
   using Request = protocol::UnregisterBrokerRequest;
   BrokerRemoval(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<protocol::UnregisterBrokerResponse> outcome;
+  ControllerResult<protocol::UnregisterBrokerResponse> outcome;
 };
 
 /// Removes the registration of a controller that will not return.
@@ -75,7 +75,7 @@ class ControllerRemoval {
   using Request = protocol::UnregisterControllerRequest;
   ControllerRemoval(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<protocol::UnregisterControllerResponse> outcome;
+  ControllerResult<protocol::UnregisterControllerResponse> outcome;
 };
 
 }  // namespace klamm::broker::controller

@@ -19,11 +19,11 @@ namespace klamm::broker::controller {
 /// also remove itself. Threading: one thread.
 class IsrChange {
  public:
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   using Request = protocol::AlterPartitionRequest;
   IsrChange(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 
  private:
   void change(const image::TopicImage* topic, const Request::PartitionData& proposal);
@@ -38,7 +38,7 @@ class IsrChange {
 /// its old directory may then lead again. Threading: one thread.
 class DirectoryAssignment {
  public:
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   using Request = protocol::AssignReplicasToDirsRequest;
   /// Apache Kafka's limit. It also bounds the time that the change takes.
   static constexpr std::size_t kMaxReplicas = 2250;
@@ -46,7 +46,7 @@ class DirectoryAssignment {
   DirectoryAssignment(const ControlContext& context, const Request& request);
   static bool step() { return false; }
 
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 
  private:
   [[nodiscard]] ErrorCode assign(const ControlContext& context, std::int32_t broker, const Uuid& directory,
@@ -62,7 +62,7 @@ class LeaderElection {
   using Request = protocol::ElectLeadersRequest;
   LeaderElection(const ControlContext& context, const Request& request);
   bool step();
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 
  private:
   [[nodiscard]] Status elect(const image::TopicImage* topic, std::int32_t index);
@@ -77,11 +77,11 @@ class LeaderElection {
 /// Runs every leader.imbalance.check.interval.seconds. Restores preferred leaders, and holds unclean elections for
 /// topics that now allow them. Threading: one thread.
 struct PeriodicElection {
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   struct Request {};
   PeriodicElection(const ControlContext& context, const Request& request);
   static bool step() { return false; }
-  Outcome<InternalResponse> outcome;
+  ControllerResult<InternalResponse> outcome;
 };
 
 }  // namespace klamm::broker::controller

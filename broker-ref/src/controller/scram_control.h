@@ -24,7 +24,7 @@ class ScramChange {
   using Request = protocol::AlterUserScramCredentialsRequest;
   ScramChange(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<Request::Response> outcome;
+  ControllerResult<Request::Response> outcome;
 
  private:
   /// Keeps the user's first error.

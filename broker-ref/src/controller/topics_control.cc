@@ -111,8 +111,8 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
 }
 
 /// Adds all records for one topic, or none, and fills in the result.
-[[nodiscard]] Status createOne(const ControlContext& context, const CreateRequest::CreatableTopic& topic,
-                               DirectoryChooser& directories, RecordList& records, CreateResult& result) {
+[[nodiscard]] Status createTopic(const ControlContext& context, const CreateRequest::CreatableTopic& topic,
+                                 DirectoryChooser& directories, RecordList& records, CreateResult& result) {
   if (topic.configs.size() > kMaxConfigs) return fail(ErrorCode::InvalidConfig, "Too many configs for one topic.");
   image::ConfigMap own;
   for (const auto& config : topic.configs) {
@@ -184,7 +184,7 @@ void TopicCreation::create(const Request::CreatableTopic& topic) {
   else if (partitions_ > kMaxPartitionsPerRequest)
     status = fail(ErrorCode::PolicyViolation, "Excessively large number of partitions per request.");
   else if (status = checkNewName(context_, topic.name); status)
-    status = createOne(context_, topic, directories_, records, result);
+    status = createTopic(context_, topic, directories_, records, result);
   setError(result, status ? Error() : status.error());
   outcome.response.topics.push_back(std::move(result));
   if (!status || request_.validateOnly) return;
@@ -200,8 +200,8 @@ namespace {
 using DeleteRequest = protocol::DeleteTopicsRequest;
 using DeleteResult = protocol::DeleteTopicsResponse::DeletableTopicResult;
 
-[[nodiscard]] Status deleteOne(const ControlContext& context, const DeleteRequest::DeleteTopicState& requested,
-                               std::set<Uuid>& gone, RecordList& records, DeleteResult& result) {
+[[nodiscard]] Status deleteTopic(const ControlContext& context, const DeleteRequest::DeleteTopicState& requested,
+                                 std::set<Uuid>& gone, RecordList& records, DeleteResult& result) {
   const bool byId = !requested.topicId.isZero();
   if (requested.name && byId)
     return fail(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id.");
@@ -237,7 +237,7 @@ void TopicDeletion::remove(const Request::DeleteTopicState& topic) {
   result.name = topic.name;
   result.topicId = topic.topicId;
   const Status status = context_.config.flag("delete.topic.enable")
-                            ? deleteOne(context_, topic, gone_, outcome.records, result)
+                            ? deleteTopic(context_, topic, gone_, outcome.records, result)
                             : fail(ErrorCode::TopicDeletionDisabled);
   setError(result, status ? Error() : status.error());
   outcome.response.responses.push_back(std::move(result));
@@ -245,10 +245,10 @@ void TopicDeletion::remove(const Request::DeleteTopicState& topic) {
 
 namespace {
 
-using GrowRequest = protocol::CreatePartitionsRequest;
+using CreatePartitionsRequest = protocol::CreatePartitionsRequest;
 
 [[nodiscard]] Result<Replicas> replicasToAdd(const ControlContext& context,
-                                             const GrowRequest::CreatePartitionsTopic& requested,
+                                             const CreatePartitionsRequest::CreatePartitionsTopic& requested,
                                              const image::TopicImage& topic) {
   const auto present = static_cast<std::int32_t>(topic.partitions.size());
   if (requested.count == present)
@@ -284,8 +284,9 @@ using GrowRequest = protocol::CreatePartitionsRequest;
   return replicas;
 }
 
-[[nodiscard]] Status growOne(const ControlContext& context, const GrowRequest::CreatePartitionsTopic& requested,
-                             DirectoryChooser& directories, RecordList& records) {
+[[nodiscard]] Status addPartitions(const ControlContext& context,
+                                   const CreatePartitionsRequest::CreatePartitionsTopic& requested,
+                                   DirectoryChooser& directories, RecordList& records) {
   const image::TopicImage* topic = context.image.topic(requested.name);
   if (topic == nullptr)
     return fail(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.");
@@ -319,7 +320,7 @@ bool PartitionCreation::step() {
     result.name = topic.name;
     RecordList records;
     const Status status = named > 1 ? fail(ErrorCode::InvalidRequest, "Duplicate topic name.")
-                                    : growOne(context_, topic, directories_, records);
+                                    : addPartitions(context_, topic, directories_, records);
     if (status && !request_.validateOnly) outcome.records.add(std::move(records));
     setError(result, status ? Error() : status.error());
   }

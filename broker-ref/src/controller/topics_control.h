@@ -36,7 +36,7 @@ class TopicCreation {
   TopicCreation(const ControlContext& context, const Request& request)
       : context_(context), request_(request), directories_(context.image, context.offlineDirectories) {}
   bool step();
-  Outcome<protocol::CreateTopicsResponse> outcome;
+  ControllerResult<protocol::CreateTopicsResponse> outcome;
 
  private:
   void create(const Request::CreatableTopic& topic);
@@ -55,7 +55,7 @@ class TopicDeletion {
   using Request = protocol::DeleteTopicsRequest;
   TopicDeletion(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
-  Outcome<protocol::DeleteTopicsResponse> outcome;
+  ControllerResult<protocol::DeleteTopicsResponse> outcome;
 
  private:
   void remove(const Request::DeleteTopicState& topic);
@@ -72,7 +72,7 @@ class PartitionCreation {
   PartitionCreation(const ControlContext& context, const Request& request)
       : context_(context), request_(request), directories_(context.image, context.offlineDirectories) {}
   bool step();
-  Outcome<protocol::CreatePartitionsResponse> outcome;
+  ControllerResult<protocol::CreatePartitionsResponse> outcome;
 
  private:
   const ControlContext& context_;

@@ -17,7 +17,7 @@ template <class Request>
 }
 
 template <class Change>
-void decide(Change& change, Result<raft::VoterSet> next) {
+void setResult(Change& change, Result<raft::VoterSet> next) {
   setError(change.outcome.response, next ? Error() : next.error());
   if (next) change.voters = *std::move(next);
 }
@@ -30,11 +30,11 @@ VoterAddition::VoterAddition(const ControlContext& context, const Request& reque
     next =
         fail(ErrorCode::RequestTimedOut,
              fmt::format("node {} has not registered as a controller: start it with that role first", request.voterId));
-  decide(*this, std::move(next));
+  setResult(*this, std::move(next));
 }
 
 VoterRemoval::VoterRemoval(const ControlContext& context, const Request& request) {
-  decide(*this, context.quorum->withVoterRemoved({request.voterId, request.voterDirectoryId}));
+  setResult(*this, context.quorum->withVoterRemoved({request.voterId, request.voterDirectoryId}));
 }
 
 VoterUpdate::VoterUpdate(const ControlContext& context, const Request& request) {

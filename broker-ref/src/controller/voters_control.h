@@ -16,7 +16,7 @@ template <class R>
 struct VoterChange {
   using Request = R;
   static bool step() { return false; }
-  Outcome<typename Request::Response> outcome;
+  ControllerResult<typename Request::Response> outcome;
   std::optional<raft::VoterSet> voters;  ///< the new voter set to append
 };
 
@@ -30,7 +30,7 @@ struct VoterRemoval : VoterChange<protocol::RemoveRaftVoterRequest> {
 
 /// A voter reports its listeners to each new leader. Nothing is written if they are unchanged.
 struct VoterUpdate : VoterChange<protocol::UpdateRaftVoterRequest> {
-  static constexpr bool kIsRoutine = true;
+  static constexpr bool kSkipsLeadershipProof = true;
   VoterUpdate(const ControlContext& context, const Request& request);
 };
 

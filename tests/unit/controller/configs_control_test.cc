@@ -266,9 +266,9 @@ TEST_F(ConfigsControl, ListsSynonymsInOrderOfPrecedence) {
   ASSERT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "log.segment.bytes", "2097152"), ErrorCode::None);
   ASSERT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSet, "log.segment.bytes", "4194304"), ErrorCode::None);
   ASSERT_EQ(alterTopic(kSet, "segment.bytes", "1048576"), ErrorCode::None);
-  std::vector<std::string> places;
-  for (const auto& place : effective("segment.bytes").synonyms) places.push_back(place.name + "=" + place.value);
-  EXPECT_EQ(places,
+  std::vector<std::string> synonyms;
+  for (const auto& place : effective("segment.bytes").synonyms) synonyms.push_back(place.name + "=" + place.value);
+  EXPECT_EQ(synonyms,
             (std::vector<std::string>{"segment.bytes=1048576", "log.segment.bytes=4194304", "log.segment.bytes=2097152",
                                       "log.segment.bytes=3145728", "log.segment.bytes=1073741824"}));
 }
