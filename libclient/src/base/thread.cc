@@ -52,13 +52,15 @@ void Thread::join() {
     return;
   }
   const detail::CancellationGuard noCancel;
-  throwIfFailed(thread_ ? ::pthread_join(*thread_, nullptr) : EINVAL);
+  const int error = thread_ ? ::pthread_join(*thread_, nullptr) : EINVAL;
+  throwIfFailed(error);
   thread_.reset();
 }
 
 void Thread::detach() {
   if (std::exchange(simulated_, 0) != 0) return;
-  throwIfFailed(thread_ ? ::pthread_detach(*thread_) : EINVAL);
+  const int error = thread_ ? ::pthread_detach(*thread_) : EINVAL;
+  throwIfFailed(error);
   thread_.reset();
 }
 

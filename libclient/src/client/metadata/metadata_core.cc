@@ -216,7 +216,8 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
 
 void MetadataCore::keepUnrequested(ClusterSnapshot& next) const {
   for (const auto& [name, topic] : snapshot_->topics) {
-    if (isPartial_ ? isInUse(name) : newTopics_.contains(name)) addTo(next, topic);
+    const bool stays = isPartial_ ? isInUse(name) : newTopics_.contains(name);
+    if (stays) addTo(next, topic);
   }
 }
 

@@ -102,8 +102,7 @@ void BrokerConnection::submit(Submission submission) {
   }
   if (failedCalls.empty()) return;
   const auto shared = std::make_shared<FailedCalls>(std::move(failedCalls));
-  const bool isPosted =
-      owner_.loop().post([self = shared_from_this(), shared] { self->failCalls(std::move(*shared)); });
+  const bool isPosted = owner_.loop().post([shared] { failCalls(std::move(*shared)); });
   if (!isPosted) failCalls(std::move(*shared));
 }
 
