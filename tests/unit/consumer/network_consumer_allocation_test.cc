@@ -15,7 +15,7 @@ using klamm::test::allocationCount;
 using klamm::test::failAllocations;
 using klamm::test::stopFailingAllocations;
 
-using Records = ConsumerRecords<BytesView, BytesView>;
+using ByteRecords = ConsumerRecords<BytesView, BytesView>;
 
 /// Returns the number of allocations needed to poll and iterate over `perPoll` records.
 std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType codec) {
@@ -37,7 +37,7 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   {
     detail::FetchedRecords out;
     EXPECT_FALSE(fixture.backend->poll(Millis(0), out));
-    const Records records(std::move(out), {});
+    const ByteRecords records(std::move(out), {});
     EXPECT_EQ(records.count(), perPoll);
     for (const auto& record : records) {
       bytes += record.key->size() + record.value->size();

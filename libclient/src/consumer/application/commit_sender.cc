@@ -37,8 +37,8 @@ bool shouldWarn(const Error& error) {
 }  // namespace
 
 void CommitSender::observe(OffsetCommits::Commit& commit) {
-  CompletedCommit report{
-      [this](const OffsetMap& offsets, const Error&) { observer_->onCommit(offsets); }, commit.offsets, {}};
+  CompletedCommit report{.callback = [this](const OffsetMap& offsets, const Error&) { observer_->onCommit(offsets); },
+                         .offsets = commit.offsets};
   commit.done = [shared = &shared_, report = std::move(report), done = std::move(commit.done)](const Error& error) {
     if (!error) {
       const MutexLock lock(shared->mutex);

@@ -8,10 +8,9 @@
 namespace klamm::consumer {
 
 Error DriverLink::takeWakeup() {
-  if (!shared_.wakeupRequested.load(std::memory_order_relaxed) ||
-      !shared_.wakeupRequested.exchange(false, std::memory_order_acq_rel))
-    return {};
-  return ignoresWakeups_ ? Error() : Error(ErrorCode::Wakeup);
+  if (!shared_.wakeupRequested.load(std::memory_order_relaxed)) return {};
+  const bool wasRequested = shared_.wakeupRequested.exchange(false, std::memory_order_acq_rel);
+  return wasRequested && !ignoresWakeups_ ? Error(ErrorCode::Wakeup) : Error();
 }
 
 Error DriverLink::withCause(Error error) {

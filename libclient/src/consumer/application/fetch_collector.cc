@@ -40,6 +40,16 @@ NextFetched nextFetched(const ConsumerShared& shared, FetchBuffer::iterator from
   return {.at = from};
 }
 
+/// Both must belong to one partition.
+void mergeLastTwoRuns(std::vector<detail::PartitionRun>& runs) {
+  detail::PartitionRun last = std::move(runs.back());
+  runs.pop_back();
+  detail::PartitionRun& first = runs.back();
+  first.runCount += last.runCount;
+  first.count += last.count;
+  first.next = std::move(last.next);
+}
+
 }  // namespace
 
 FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread,
@@ -56,7 +66,11 @@ FetchedPartition* FetchCollector::pickFetched(bool& freed) {
   if (shared_.lossIsUnreported()) return nullptr;  // report the loss first; the records are stale
   auto& fetched = shared_.fetched;
   NextFetched next = nextFetched(shared_, fetched.begin());
-  for (; next.isStale; next = nextFetched(shared_, fetched.erase(next.at))) freed = true;
+  while (next.isStale) {
+    const auto following = fetched.erase(next.at);
+    freed = true;
+    next = nextFetched(shared_, following);
+  }
   return next.at == fetched.end() ? nullptr : next.at->get();
 }
 
@@ -76,6 +90,7 @@ bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
 }
 
 Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
+  KLAMM_CHECK(!isCollecting_);
   isCollecting_ = true;
   const PollInterruption interruption(link_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
@@ -111,12 +126,13 @@ void FetchCollector::putBack(const std::vector<detail::PartitionRun>& unseen,
     if (interrupted != nullptr) {
       const FetchedSource& source = interrupted->source();
       if (PartitionState* state = subscriptions.partitions().edit(source.partition, source.incarnation))
-        subscriptions.startAt(*state, Position(state->position), false);
+        subscriptions.startAt(*state, Position(state->position), /*validate=*/false);
     }
     for (const detail::PartitionRun& run : unseen) {
       PartitionState* state = subscriptions.partitions().edit(*run.partition);
       if (state != nullptr && state->hasPosition() && run.from < state->position.offset)
-        subscriptions.startAt(*state, {run.from, {}, state->position.leaderEpoch}, false);
+        subscriptions.startAt(*state, {.offset = run.from, .leaderEpoch = state->position.leaderEpoch},
+                              /*validate=*/false);
     }
   }
   link_.postRun();
@@ -134,7 +150,8 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
   const std::size_t limit = std::min(settings_.maxPollRecords, options.maxRecords);
   bool freed = false;
   Error error;
-  for (bool isCut = false; out.count < limit && !error && !isCut;) {
+  bool hasStoppedInEntry = false;
+  while (out.count < limit && !error && !hasStoppedInEntry) {
     {
       const MutexLock lock(shared_.mutex);
       fetched = pickFetched(freed);
@@ -158,7 +175,7 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
       fetched = nullptr;
       const bool hasMore = !taken.drained();
       isCurrent = advancePosition(taken, freed);
-      isCut = isCurrent && hasMore && status;
+      hasStoppedInEntry = isCurrent && hasMore && status;
       if (isCurrent) {
         shared_.metrics.bytes += newBytes;
         shared_.metrics.records += out.count - count;
@@ -172,12 +189,7 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
       if (!out.partitions.empty()) break;
       error = handleError(taken, status.error());
     } else if (isRepeated && out.partitions.size() > partitions) {
-      detail::PartitionRun last = std::move(out.partitions.back());
-      out.partitions.pop_back();
-      detail::PartitionRun& first = out.partitions.back();
-      first.runCount += last.runCount;
-      first.count += last.count;
-      first.next = std::move(last.next);
+      mergeLastTwoRuns(out.partitions);
     }
   }
   if (freed) link_.continueFetching();
@@ -196,9 +208,9 @@ Error FetchCollector::handleError(const FetchedPartition& fetched, Error error) 
       subscriptions.requestReset(*state, resetsToEarliest_ ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
                                                            : subscriptions.defaultReset(*state));
       error = {};
-    } else if (fetched.isBrokerError()) {  // it may pass, so the next poll fetches again
+    } else if (fetched.isBrokerError()) {  // it may be transient, so the next poll fetches again
       const TimePoint retryAt = state->retryAt;
-      subscriptions.startAt(*state, Position(state->position), false);
+      subscriptions.startAt(*state, Position(state->position), /*validate=*/false);
       subscriptions.suspend(*state);
       state->retryAt = retryAt;
     } else {

@@ -70,9 +70,12 @@ class NetworkConsumer::Guard {
       error_ = backend.shared_->failure;
   }
   ~Guard() {
-    if (!entered_ || --backend_.depth_ != 0) return;
+    if (!entered_) return;
+    --backend_.depth_;
+    if (backend_.depth_ != 0) return;
     // Any call may have made work for poll(), or left some.
-    if (!std::exchange(backend_.skipsRearm_, false) && backend_.ready_) backend_.rearm();
+    const bool skipsRearm = std::exchange(backend_.skipsRearm_, false);
+    if (!skipsRearm && backend_.ready_) backend_.rearm();
     backend_.callingThread_.store({}, std::memory_order_release);
   }
   Guard(const Guard&) = delete;
@@ -269,7 +272,9 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = checkHasGroup()) return error;
-  if (Error error = depth_ == 1 ? checkTransactionInput(*shared_) : Error()) return error;  // not in a listener
+  if (!isNestedCall()) {
+    if (Error error = checkTransactionInput(*shared_)) return error;
+  }
   if (settings_.group.protocol == GroupProtocol::Consumer && membership_.hasAssignment) {
     // The epoch may rise between polls, but only after the application has given up what it had to.
     const MutexLock lock(shared_->mutex);
@@ -297,7 +302,8 @@ Error NetworkConsumer::enforceRebalance(std::string reason) {
 
 Error NetworkConsumer::extendRevocation(RevocationToken& out) {
   const Guard guard(*this);
-  return guard.error() ? guard.error() : reconciler_.extendRevocation(out);
+  if (guard.error()) return guard.error();
+  return reconciler_.extendRevocation(out);
 }
 
 // ---- polling --------------------------------------------------------------------------------------------------------
@@ -390,10 +396,13 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   collector_.putBackDropped();
   unfinished_.forget();
   hasOnlyTaken_ = options.onlyTakes;
-  skipsRearm_ = options.onlyTakes && depth_ == 1;
+  skipsRearm_ = options.onlyTakes && !isNestedCall();
   const bool rearms = ready_ && !options.onlyTakes;
   const TimePoint begun = rearms ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
-  if (rearms) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
+  if (rearms) {
+    if (readyBy_ <= begun) readyBy_ = kNever;
+    readyBy_ = std::min(readyBy_, after(begun, options.readyWithin));
+  }
   if (closing_.needsPoll()) {
     const detail::CancellationGuard noCancel;
     notePoll(clock_.now());
@@ -412,9 +421,15 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   if (options.onlyTakes) return work.runsEvents ? Error() : perform(work, out, options);
   // The fast path uses the coarse clock, because reading the precise one takes a sixth of the time of a single-record
   // poll. We need the precise time if listeners or callbacks will run.
-  if (work.runsEvents) notePoll(work.now = clock_.now());
+  if (work.runsEvents) {
+    work.now = clock_.now();
+    notePoll(work.now);
+  }
   if (Error error = perform(work, out, options); error || !out.partitions.empty()) return error;
-  if (!work.runsEvents) notePoll(work.now = clock_.now());
+  if (!work.runsEvents) {
+    work.now = clock_.now();
+    notePoll(work.now);
+  }
   return awaitProgress(work.now, after(work.now, timeout), changes, out, options);
 }
 
@@ -424,17 +439,18 @@ Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uin
     const MutexLock lock(shared->mutex);
     shared->notify();
   });
-  const auto hasNewHold = [this] {
+  const auto takeNewHold = [this] {
     const MutexLock lock(shared_->mutex);
     return shared_->subscriptions.takeNewHold();
   };
-  // A listener's own poll() may have begun a silence check, which the next poll() continues.
-  while (now < deadline && !closing_.endsPoll() && !pollIntervalCheck_ && !options.stop.stop_requested() &&
-         !hasNewHold()) {
+  // A listener's own poll() may have begun checkPollInterval(), which the next poll() continues.
+  while (now < deadline && !closing_.endsPoll() && !pollIntervalCheck_ && !options.stop.stop_requested()) {
+    if (takeNewHold()) break;
     if (Error error = link_.waitForChange(changes, std::min(deadline, remainingWork(now).due))) return error;
     detail::cancellationPoint();  // a cancelled thread would take records and never process them
     now = clock_.now();
-    if (Error error = perform(beginPass(now, changes), out, options); error || !out.partitions.empty()) return error;
+    const PollWork work = beginPass(now, changes);
+    if (Error error = perform(work, out, options); error || !out.partitions.empty()) return error;
   }
   return {};
 }
@@ -458,7 +474,8 @@ Error NetworkConsumer::runEvents(TimePoint now) {
   };
   commits_.runCallbacks();
   reconciler_.takeJoinRequest();
-  while (!closing_.endsPoll() && reconciler_.advance(now)) {
+  while (!closing_.endsPoll()) {
+    if (!reconciler_.advance(now)) break;
   }
   if (Error error = takeError(); error || closing_.endsPoll()) return error;
   if (reconciler_.holdsRecords()) {
@@ -548,9 +565,11 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallb
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   // Callbacks that commit again must not nest.
-  if (Error error = depth_ == 1 ? runCommitCallbacks() : Error()) return error;
+  if (!isNestedCall()) {
+    if (Error error = runCommitCallbacks()) return error;
+  }
   if (Error error = prepareCommit(offsets)) return error;
-  auto due = std::make_shared<CompletedCommit>(CompletedCommit{std::move(callback), *offsets, {}});
+  auto due = std::make_shared<CompletedCommit>(CompletedCommit{.callback = std::move(callback), .offsets = *offsets});
   auto done = [shared = shared_.get(), due](const Error& error) {
     const MutexLock lock(shared->mutex);
     due->error = error;
@@ -594,8 +613,10 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   PartitionState* state = shared_->subscriptions.partitions().edit(partition);
   if (state == nullptr) return notAssigned(partition);
   // Inside a deserializer, the position is not up to date.
-  shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch},
-                              /*mayContinue=*/!collector_.isCollecting());
+  shared_->subscriptions.seek(
+      *state,
+      {.offset = to.offset, .offsetEpoch = to.leaderEpoch, .leaderEpoch = known == nullptr ? -1 : known->leaderEpoch},
+      /*mayContinue=*/!collector_.isCollecting());
   unfinished_.noteSeek(partition);
   shared_->notify();  // the caller may be a deserializer, whose poll() is about to wait
   return {};
@@ -617,12 +638,14 @@ Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kin
 
 Error NetworkConsumer::seekToBeginning(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  return guard.error() ? guard.error() : reset(partitions, ResetPolicy::Kind::Earliest);
+  if (guard.error()) return guard.error();
+  return reset(partitions, ResetPolicy::Kind::Earliest);
 }
 
 Error NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  return guard.error() ? guard.error() : reset(partitions, ResetPolicy::Kind::Latest);
+  if (guard.error()) return guard.error();
+  return reset(partitions, ResetPolicy::Kind::Latest);
 }
 
 Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
@@ -669,7 +692,9 @@ Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused)
   }
   for (const TopicPartition& partition : partitions) {
     PartitionState& state = *shared_->subscriptions.partitions().edit(partition);
-    if (std::exchange(state.paused, paused) && !paused) shared_->subscriptions.suspend(state);
+    const bool resumes = state.paused && !paused;
+    state.paused = paused;
+    if (resumes) shared_->subscriptions.suspend(state);
   }
   return {};
 }
@@ -677,14 +702,15 @@ Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused)
 Error NetworkConsumer::pause(const TopicPartitions& partitions) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  if (Error error = setPaused(partitions, true)) return error;
+  if (Error error = setPaused(partitions, /*paused=*/true)) return error;
   link_.continueFetching();  // records buffered for paused partitions no longer block fetches
   return {};
 }
 
 Error NetworkConsumer::resume(const TopicPartitions& partitions) {
   const Guard guard(*this);
-  return guard.error() ? guard.error() : setPaused(partitions, false);
+  if (guard.error()) return guard.error();
+  return setPaused(partitions, /*paused=*/false);
 }
 
 Error NetworkConsumer::paused(TopicPartitions& out) {

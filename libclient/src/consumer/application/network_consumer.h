@@ -155,6 +155,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
 
   /// Describes one topic or all of them, and retries until the timeout.
   [[nodiscard]] Error describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out);
+  /// Returns true if a listener, callback or deserializer has made the current call.
+  [[nodiscard]] bool isNestedCall() const noexcept { return depth_ > 1; }
   [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
   [[nodiscard]] Error checkHasGroup() const;
   [[nodiscard]] Error checkSubscribable() const;

@@ -130,7 +130,8 @@ void Reconciler::revoke() {
 }
 
 void Reconciler::releaseRevoked() {
-  const bool wasExtended = !std::exchange(extension_, {}).expired();
+  const bool wasExtended = isExtended();
+  extension_.reset();
   const MutexLock lock(shared_.mutex);
   if (wasExtended && shared_.lossIsUnreported()) {
     endEvent();  // the Lose event reports them
@@ -268,7 +269,8 @@ void Reconciler::leave(const std::string& reason) {
   std::uint64_t departures = 0;
   {
     const MutexLock lock(shared_.mutex);
-    departures = ++shared_.departures;
+    ++shared_.departures;
+    departures = shared_.departures;
     shared_.subscriptions.unsubscribe();
     shared_.fetched.clear();
     shared_.groupEvents.clear();

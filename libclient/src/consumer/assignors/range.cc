@@ -89,7 +89,8 @@ class RangeSplit {
   }
   void give(std::size_t partition, std::size_t subscriber) {
     owners_[partition] = subscriber;
-    if (++counts_[subscriber] > share_) --extras_;
+    ++counts_[subscriber];
+    if (counts_[subscriber] > share_) --extras_;
   }
 
   const IndexedGroup& group_;

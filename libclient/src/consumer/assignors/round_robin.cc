@@ -15,7 +15,8 @@ MemberAssignments RoundRobinAssignor::assign(const PartitionsByTopic& topics, co
     if (!owners.empty()) next = std::upper_bound(subscribers.begin(), subscribers.end(), owners.back());
     while (owners.size() < topic.end()) {
       if (next == subscribers.end()) next = subscribers.begin();
-      owners.push_back(*next++);
+      owners.push_back(*next);
+      ++next;
     }
   }
   return group.toAssignments(owners);

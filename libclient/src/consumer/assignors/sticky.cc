@@ -45,8 +45,10 @@ StickyUserData decodeStickyUserData(BytesView bytes) {
   StickyUserData data;
   for (auto topics = reader.read<std::uint32_t>().value_or(0); topics > 0; --topics) {
     const auto length = reader.read<std::uint16_t>();
-    const auto name = length ? reader.readBytes(*length) : std::nullopt;
-    const auto count = name ? reader.read<std::uint32_t>() : std::nullopt;
+    if (!length) return {};
+    const auto name = reader.readBytes(*length);
+    if (!name) return {};
+    const auto count = reader.read<std::uint32_t>();
     if (!count) return {};
     for (std::uint32_t i = 0; i < *count; ++i) {
       const auto partition = reader.read<std::int32_t>();

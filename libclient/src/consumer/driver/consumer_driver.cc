@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/check.h"
 #include "base/simulation.h"
 #include "client/errors/cause.h"
 #include "consumer/common/needs_report.h"
@@ -55,7 +56,9 @@ constexpr Millis kLeaveLookupTimeAtClose{2000};
 constexpr Millis kSessionCloseTime{500};
 
 OffsetQueries::Settings querySettings(const ConsumerSettings& settings) {
-  return {settings.fetch.readCommitted, settings.group.requestTimeout, settings.group.retryBackoff};
+  return {.readCommitted = settings.fetch.readCommitted,
+          .requestTimeout = settings.group.requestTimeout,
+          .retryBackoff = settings.group.retryBackoff};
 }
 
 Positions::Settings positionSettings(const ConsumerSettings& settings) {
@@ -180,13 +183,19 @@ ConsumerDriver::ConsumerDriver(const ConsumerSettings& settings, ConsumerShared&
                    [this](const Status& status) { coordinatorChanged(status); }),
       membership_(makeMembership(settings, context_.random)),
       commits_(makeCommits(settings, shared, context_, coordinator_, membership_.get(), [this] { run(); })),
-      queries_(querySettings(settings), context_.network, context_.metadata, context_.clock, context_.log,
-               [this] { run(); }),
-      positions_(positionSettings(settings), shared, context_.network, context_.metadata, coordinator_, queries_,
-                 commits_.get(), context_.clock, context_.log, [this] { run(); }),
+      queries_(querySettings(settings), lookupContext()),
+      positions_(positionSettings(settings), lookupContext(), shared, coordinator_, queries_, commits_.get()),
       fetcher_{settings.fetch},
       catchUpFetcher_{settings.fetch, &fetcher_} {
   listenToMetadata();
+}
+
+LookupContext ConsumerDriver::lookupContext() {
+  return {.network = context_.network,
+          .metadata = context_.metadata,
+          .clock = context_.clock,
+          .log = context_.log,
+          .changed = [this] { run(); }};
 }
 
 void ConsumerDriver::listenToMetadata() {
@@ -199,11 +208,17 @@ ConsumerDriver::~ConsumerDriver() { context_.metadata.removeListener(metadataLis
 void ConsumerDriver::run() { runRounds(&ConsumerDriver::step); }
 
 void ConsumerDriver::runRounds(void (ConsumerDriver::*first)(TimePoint)) {
-  needsAnotherRound_ = isRunning_;
-  if (std::exchange(isRunning_, true)) return;
+  if (isRunning_) {
+    needsAnotherRound_ = true;
+    return;
+  }
+  isRunning_ = true;
+  needsAnotherRound_ = false;
   (this->*first)(context_.clock.now());
-  for (int round = 1; round < kMaxRounds && std::exchange(needsAnotherRound_, false); ++round)
+  for (int round = 1; round < kMaxRounds && needsAnotherRound_; ++round) {
+    needsAnotherRound_ = false;
     step(context_.clock.now());
+  }
   if (needsAnotherRound_) wakeAt_ = context_.clock.now();
   isRunning_ = false;
   if (context_.wakeAt) context_.wakeAt(wakeAt_);
@@ -250,7 +265,8 @@ void ConsumerDriver::matchPattern(const client::ClusterSnapshot& cluster, TimePo
   {
     const MutexLock lock(shared_.mutex);
     if (shared_.subscriptions.type() != SubscriptionType::Pattern) return;
-    if (!shared_.subscriptions.matchTopics(all) && patternResolved_) return;
+    const bool hasChanged = shared_.subscriptions.matchTopics(all);
+    if (!hasChanged && patternResolved_) return;
     topics = shared_.subscriptions.topics();
   }
   patternResolved_ = true;
@@ -353,7 +369,8 @@ void ConsumerDriver::describeTopics(const std::optional<std::string>& onlyTopic,
       done(klamm::fail(client::withTopic({ErrorCode::InvalidTopicException, "the name is too long"}, *onlyTopic)));
       return;
     }
-    request.topics.emplace().emplace_back().name = *onlyTopic;
+    request.topics.emplace();
+    request.topics->push_back({.name = *onlyTopic});
     request.allowAutoTopicCreation = settings_.client.allowAutoTopicCreation;
   }
   client::CallOptions options;
@@ -475,7 +492,9 @@ void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
 }
 
 void ConsumerDriver::onFetchPreview(client::NodeId node, const FetchPreview& preview) {
-  if (!isClosing_ && fetcher_.onPreview(node, preview)) continueFetching();
+  if (isClosing_) return;
+  const bool maySendNext = fetcher_.onPreview(node, preview);
+  if (maySendNext) continueFetching();
 }
 
 void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
@@ -490,8 +509,8 @@ void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, Time
     if (&fetcher == &fetcher_) log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
     if (lost && needsReport(error)) shared_.raise(error);
   }
-  Fetcher::ValidatedResponse validated =
-      fetcher.validateResponse(node, std::move(response), now);  // verifies checksums outside the lock
+  // Verifies the checksums outside the lock.
+  Fetcher::ValidatedResponse validated = fetcher.validateResponse(node, std::move(response), now);
   validated.sentAt = sentAt;
   log_.onFetchResponse(validated, node, now);
   const std::vector<client::LeaderHint> hints = std::move(validated.hints);
@@ -504,8 +523,9 @@ void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, Time
     const std::size_t before = shared_.fetched.size();
     if (!lost) shared_.metrics.onFetch(validated.bytes, throttleMs, sentAt, now);
     refresh = fetcher.apply(std::move(validated), shared_.subscriptions, shared_.fetched, now);
-    awaited = shared_.fetched.size() != before && shared_.change();
-    isActive = shared_.fetched.size() != before || (hadUnread_ && before == 0);
+    const bool hasNewRecords = shared_.fetched.size() != before;
+    if (hasNewRecords) awaited = shared_.change();
+    isActive = hasNewRecords || (hadUnread_ && before == 0);
     hadUnread_ = !shared_.fetched.empty();
   }
   if (awaited) shared_.wake.signal();
@@ -530,7 +550,10 @@ void ConsumerDriver::runMembership(TimePoint now) {
     coordinator_.markUnknown(*node);
     needsAnotherRound_ = true;
   }
-  if (actions.leave && !std::exchange(leave_, std::move(actions.leave))) ++pendingAtClose_;
+  if (actions.leave) {
+    if (!leave_) ++pendingAtClose_;
+    leave_ = std::move(actions.leave);
+  }
   if (leave_) runLeave(now);
   KLAMM_CHECK(node || actions.requests.empty());
   if (node) {
@@ -548,7 +571,9 @@ void ConsumerDriver::runLeave(TimePoint now) {
   coordinator_.lookUpIfUnknown(now);
   if (!leave_) return;  // the lookup has failed at once
   if (const auto node = coordinator_.node()) {
-    std::visit([&](auto&& request) { sendLeave(std::move(request), *node); }, *std::exchange(leave_, std::nullopt));
+    LeaveRequest pending = std::move(*leave_);
+    leave_.reset();
+    std::visit([&](auto& request) { sendLeave(std::move(request), *node); }, pending);
     requestFinished();
   } else if (isClosing_ && (now >= leaveBy_ || coordinator_.isLookupFailing())) {
     dropLeave();
@@ -558,7 +583,8 @@ void ConsumerDriver::runLeave(TimePoint now) {
 }
 
 void ConsumerDriver::dropLeave() {
-  if (!std::exchange(leave_, std::nullopt)) return;
+  if (!leave_) return;
+  leave_.reset();
   context_.log.info("group '{}': cannot leave without a coordinator; the session will expire", settings_.group.groupId);
   requestFinished();
 }
@@ -746,7 +772,9 @@ void ConsumerDriver::closeSessions() {
 }
 
 void ConsumerDriver::finishClose() {
-  if (pendingAtClose_ == 0 && onClosed_) std::exchange(onClosed_, nullptr)();
+  if (pendingAtClose_ > 0 || !onClosed_) return;
+  const auto done = std::exchange(onClosed_, nullptr);
+  done();
 }
 
 }  // namespace klamm::consumer

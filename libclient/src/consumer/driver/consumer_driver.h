@@ -45,14 +45,13 @@ struct DriverContext {
 };
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
-/// do next. A Fetch response and free buffer room take a shortcut, because they concern only the fetchers. No part
+/// do next. A Fetch response and free buffer space take a shortcut, because they concern only the fetchers. No part
 /// blocks.
 ///
-///     application --callEngine--> join, commit, ... -+
-///     NetworkClient --answers-----------------------+--> run(): membership, commits, queries, positions,
-///                                                         --> requests
-///     Metadata --snapshots--------------------------+                        |
-///     timer ----------------------------------------+                        +--> ConsumerShared: records, events
+///     application ---- join, commit, ... --+
+///     NetworkClient -- responses ----------+--> run(): membership, commits, --+--> requests
+///     Metadata ------- snapshots ----------+    queries, positions, fetcher   +--> ConsumerShared: records, events
+///     timer -------------------------------+
 ///
 /// Threading: the I/O thread, except for the constructor and destructor. The loop must not run the driver's tasks
 /// during construction or destruction.
@@ -107,6 +106,7 @@ class ConsumerDriver {
   }
 
  private:
+  [[nodiscard]] LookupContext lookupContext();
   void listenToMetadata();
   void watchMetadata();
   /// A fenced member must not join again just because its topics change.

@@ -75,8 +75,8 @@ void DriverLog::revoked(const TopicPartitions& partitions) {
 
 void DriverLog::polled(const Membership& membership, const GroupActions& actions) {
   if (!actions.loss.empty()) log_.warn("lost the membership of {}: {}", group_, actions.loss);
-  if (const std::string_view before = std::exchange(state_, membership.stateName()); before != state_)
-    log_.debug("{}: {} -> {}", group_, before, state_);
+  const std::string_view before = std::exchange(state_, membership.stateName());
+  if (before != state_) log_.debug("{}: {} -> {}", group_, before, state_);
   for (const GroupRequest& request : actions.requests) {
     const auto* join = std::get_if<protocol::JoinGroupRequest>(&request.body);
     if (join != nullptr && join->reason) log_.info("{}: joining: {}", group_, *join->reason);
@@ -89,7 +89,8 @@ void DriverLog::groupResponse(protocol::ApiKey api, client::NodeId node, const E
   const client::StallLog::Subject group(group_);
   const bool isJoin = api == ApiKey::JoinGroup || api == ApiKey::SyncGroup || state_ == "Joining";
   if (error && error.code() != ErrorCode::RebalanceInProgress && error.code() != ErrorCode::MemberIdRequired) {
-    (isJoin ? joins_ : heartbeats_).fail(group, error, now, {.node = node});
+    client::StallLog& stalls = isJoin ? joins_ : heartbeats_;
+    stalls.fail(group, error, now, {.node = node});
     return;
   }
   heartbeats_.succeed(group, now);

@@ -118,7 +118,8 @@ bool FetchPreview::readPartition(ByteReader& reader) {
 /// Skips the remaining record bytes, which hold no complete batch.
 bool FetchPreview::endRecords() noexcept {
   if (lastBatch_ == 0) return giveUp();  // the first batch is truncated
-  at_ += std::exchange(recordsLeft_, 0);
+  at_ += recordsLeft_;
+  recordsLeft_ = 0;
   step_ = Step::PartitionEnd;
   if (partitionsLeft_ == 1 && topicsLeft_ == 1) progress_ = Progress::Known;  // only tags follow
   return true;
@@ -145,7 +146,8 @@ bool FetchPreview::readBatch(ByteReader& reader) {
   recordsLeft_ -= size;
   at_ += size - kOffsetsEnd;
   const bool noCompleteBatch = recordsLeft_ < BatchHeader::kSize || recordsLeft_ < lastBatch_ / kCutOffShare;
-  return noCompleteBatch ? endRecords() : true;
+  if (noCompleteBatch) return endRecords();
+  return true;
 }
 
 /// Reads the partition's tags and, after the last partition, the topic's. Tags indicate errors or redirects.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "base/check.h"
+
 namespace klamm::consumer {
 namespace {
 
@@ -71,11 +73,15 @@ void FetchSession::noteChanged(Entry& entry) {
 
 void FetchSession::noteSent(Entry& entry) {
   const bool staysInTopic = entry.sent && entry.wanted && entry.sent->target.topicId == entry.wanted->target.topicId;
-  if (entry.sent && !staysInTopic && --sentTopics_[entry.sent->target.topicId].partitions == 0)
-    sentTopics_.erase(entry.sent->target.topicId);
+  if (entry.sent && !staysInTopic) {
+    Topic& topic = sentTopics_[entry.sent->target.topicId];
+    --topic.partitions;
+    if (topic.partitions == 0) sentTopics_.erase(entry.sent->target.topicId);
+  }
   if (entry.wanted && !staysInTopic) {
     Topic& topic = sentTopics_[entry.wanted->target.topicId];
-    if (topic.partitions++ == 0) topic.name = entry.name->topic;
+    if (topic.partitions == 0) topic.name = entry.name->topic;
+    ++topic.partitions;
   }
   entry.sent = entry.wanted;
   entry.isChanged = false;
@@ -83,6 +89,8 @@ void FetchSession::noteSent(Entry& entry) {
 }
 
 void FetchSession::fill(Request& request) {
+  KLAMM_CHECK(wantedWithoutId_ <= wantedCount_ && wantedCount_ <= entries_.size());
+  KLAMM_CHECK(epoch_ == 0 || id_ != 0);  // an incremental request needs a session
   // A session uses either topic ids or names, never both. An empty request keeps the current mode.
   const bool hadIds = usesTopicIds_;
   if (wantedCount_ > 0) usesTopicIds_ = wantedWithoutId_ == 0;

@@ -182,10 +182,9 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
     for (const RequestedPartition& requested : broker.arriving->previewed)
       partitions.edit(requested.name, requested.incarnation);
   }
-  // An idle partition has no grown limit, so more room than partitionMaxBytes makes no difference to it.
-  const FetchInputs current{
-      cluster.version, partitions.version(),
-      fetchLimit_ ? std::optional(std::min(*fetchLimit_, settings_.partitionMaxBytes)) : std::nullopt};
+  // An idle partition has no grown limit, so a fetch limit above partitionMaxBytes makes no difference to it.
+  FetchInputs current{.clusterVersion = cluster.version, .assignmentVersion = partitions.version()};
+  if (fetchLimit_) current.fetchLimit = std::min(*fetchLimit_, settings_.partitionMaxBytes);
   const bool isUpToDate = inputs_ == current && now < replicaExpiry_;
   // This precedes the periodic full scan, which would repair a missing mark.
   if (isUpToDate && Simulation::current() != nullptr) checkIdlePartitions(partitions, cluster, now);
@@ -306,7 +305,8 @@ bool Fetcher::onPreview(client::NodeId node, const FetchPreview& preview) {
     if (requested == nullptr) return false;
     if (partition.next >= 0 && partition.next <= requested->target.offset)
       return false;  // no progress; leave it to apply()
-    predictions[requested->name.get()] = {requested->incarnation, requested->target.offset, partition.next};
+    predictions[requested->name.get()] = {
+        .incarnation = requested->incarnation, .from = requested->target.offset, .next = partition.next};
     order.push_back(*requested);
   }
   if (!broker.session.onPreview(preview.sessionId())) return false;
@@ -324,12 +324,42 @@ FetchTiming Fetcher::measure(Broker& broker, const InFlight& request, TimePoint 
           .roundTrip = broker.roundTrip.add(firstBytesAt - request.sentAt)};
 }
 
+void Fetcher::validatePartitions(protocol::FetchResponse& response, const InFlight& request, bool wasPreviewed,
+                                 const FetchSession& session, ValidatedResponse& result) const {
+  // With a fetch limit, records may stay buffered for long. They must not keep the whole response in memory.
+  const bool copies = fetchLimit_ && request.partitionCount > 1;
+  auto previewed = request.previewed.begin();
+  for (auto& topic : response.responses) {
+    if (result.partitions.empty()) result.partitions.reserve(topic.partitions.size());
+    for (auto& data : topic.partitions) {
+      const RequestedPartition* requested = nullptr;
+      if (!wasPreviewed) {
+        requested = session.find(topic.topic, topic.topicId, data.partitionIndex);
+      } else if (previewed != request.previewed.end()) {  // the session may have different partitions by now
+        if (previewed->name->partition == data.partitionIndex) requested = &*previewed;
+        ++previewed;
+      }
+      if (requested == nullptr) continue;
+      if (data.currentLeader.leaderId >= 0) {
+        result.hints.push_back({.topic = requested->name->topic,
+                                .partition = requested->name->partition,
+                                .leader = data.currentLeader.leaderId,
+                                .leaderEpoch = data.currentLeader.leaderEpoch,
+                                .topicId = topic.topicId});
+      }
+      if (data.records) result.bytes += data.records->size();
+      result.partitions.push_back(validatePartition(*requested, data, copies));
+    }
+  }
+}
+
 Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
                                                      TimePoint now) {
   ValidatedResponse result;
   Broker& broker = brokers_[node];
   const bool wasPreviewed = broker.arriving.has_value();
-  std::optional<InFlight> requested = std::exchange(wasPreviewed ? broker.arriving : broker.inFlight, std::nullopt);
+  std::optional<InFlight>& oldest = wasPreviewed ? broker.arriving : broker.inFlight;
+  std::optional<InFlight> requested = std::exchange(oldest, std::nullopt);
   if (!requested) return result;
   FetchSession& session = broker.session;
   if (!response) {
@@ -341,38 +371,16 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
   }
   broker.retryAt = {};
   result.timing = measure(broker, *requested, now);
-  if (!wasPreviewed && !session.onResponse(*response)) {
+  bool isAccepted = true;  // onPreview() has already advanced the session
+  if (!wasPreviewed) isAccepted = session.onResponse(*response);
+  if (!isAccepted) {
     // Replace an evicted session immediately, but back off if a full request also fails.
     if (session.isFull()) broker.retryAt = now + settings_.retryBackoff;
     result.wantsNewMetadata =
         client::reactionTo(protocol::ApiKey::Fetch, response->errorCode) == client::Reaction::RefreshMetadata;
     return result;
   }
-  // Records that wait for room must not keep the other partitions' part of the response in memory.
-  const bool copies = fetchLimit_ && requested->partitionCount > 1;
-  std::size_t place = 0;
-  for (auto& topic : response->responses) {
-    if (result.partitions.empty()) result.partitions.reserve(topic.partitions.size());
-    for (auto& data : topic.partitions) {
-      const RequestedPartition* of = nullptr;
-      if (wasPreviewed) {  // the session may have different partitions by now
-        if (place < requested->previewed.size()) of = &requested->previewed[place++];
-        if (of != nullptr && of->name->partition != data.partitionIndex) of = nullptr;
-      } else {
-        of = session.find(topic.topic, topic.topicId, data.partitionIndex);
-      }
-      if (of == nullptr) continue;
-      if (data.currentLeader.leaderId >= 0) {
-        result.hints.push_back({.topic = of->name->topic,
-                                .partition = of->name->partition,
-                                .leader = data.currentLeader.leaderId,
-                                .leaderEpoch = data.currentLeader.leaderEpoch,
-                                .topicId = topic.topicId});
-      }
-      if (data.records) result.bytes += data.records->size();
-      result.partitions.push_back(validatePartition(*of, data, copies));
-    }
-  }
+  validatePartitions(*response, *requested, wasPreviewed, session, result);
   result.firstReads = std::move(requested->firstReads);
   for (const PartitionResult& partition : result.partitions) {
     if (partition.error != ErrorCode::None) result.firstReads.erase(*partition.name);
@@ -413,9 +421,11 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
   Samples samples;
   for (PartitionResult& partition : result.partitions) {
     PartitionState* state = partitions.edit(partition.name, partition.incarnation);
-    if (state == nullptr || !alignWithBuffered(partition, *state)) continue;  // the position has jumped
+    if (state == nullptr) continue;  // the position has jumped
+    if (!alignWithBuffered(partition, *state)) continue;
     if (partition.error != ErrorCode::None) {
-      refresh = applyError(partition, *state, buffer, now) || refresh;
+      const bool needsMetadata = applyError(partition, *state, buffer, now);
+      if (needsMetadata) refresh = true;
       continue;
     }
     const bool mayBeOutdated = result.sentAt < state->endLookedUpAt;  // it must not lower the lookup's end

@@ -57,7 +57,7 @@ struct FetchSettings {
 ///     buffered, one partition:   [response 1: being read][response 2] | hold      until response 1 is drained
 ///     begun, nothing buffered:   [response 3: arriving] <-- [request 4]
 ///
-/// Request 4 uses the end offset that onPreview() predicted (the "promise"). Response 4 is dropped if it starts past
+/// Request 4 uses the end offset that onPreview() predicted. Response 4 is dropped if it starts past
 /// the valid part of response 3, or if the position has jumped in the meantime.
 ///
 /// A broker may hold a request for fetch.max.wait.ms, and a partition that was resumed or repositioned meanwhile is not
@@ -65,7 +65,7 @@ struct FetchSettings {
 /// do not wait. If both fetch the same offset, the later response is dropped.
 ///
 /// plan() visits only the marked partitions (see AssignedPartitions). It removes the mark of an idle partition: one
-/// that is settled, and is either in its broker's session or not fetchable. The session keeps asking for it.
+/// that has no pending work, and is either in its broker's session or not fetchable. The session keeps asking for it.
 ///
 /// Threading: one thread. The caller holds the lock that guards the arguments.
 class Fetcher {
@@ -127,7 +127,7 @@ class Fetcher {
   [[nodiscard]] bool onPreview(client::NodeId node, const FetchPreview& preview);
   [[nodiscard]] ValidatedResponse validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
                                                    TimePoint now);
-  /// Applies a digested response. Returns true if the metadata needs a refresh.
+  /// Applies a validated response. Returns true if the metadata needs a refresh.
   [[nodiscard]] bool apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer,
                            TimePoint now);
 
@@ -207,6 +207,9 @@ class Fetcher {
   void adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
   [[nodiscard]] static bool alignWithBuffered(PartitionResult& result, const PartitionState& state);
+  /// Adds the partitions of a response to `result`.
+  void validatePartitions(protocol::FetchResponse& response, const InFlight& request, bool wasPreviewed,
+                          const FetchSession& session, ValidatedResponse& result) const;
   [[nodiscard]] PartitionResult validatePartition(const RequestedPartition& requested,
                                                   protocol::FetchResponse::PartitionData& data, bool copies) const;
   [[nodiscard]] bool applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer,

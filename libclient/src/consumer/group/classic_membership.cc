@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
@@ -98,7 +99,8 @@ void ClassicMembership::rejoin(const std::string& reason) {
 
 void ClassicMembership::release(GroupEvent event, const std::string& reason) {
   rejoinReason_ = reason;
-  event.commits = event.rejoins = true;
+  event.commits = true;
+  event.rejoins = true;
   transitionTo(State::Releasing);
   awaited_ = emit(std::move(event));
 }
@@ -324,6 +326,8 @@ void ClassicMembership::assigned(std::uint64_t event, const std::optional<Member
 }
 
 void ClassicMembership::sendJoin(GroupActions& actions, TimePoint now) {
+  KLAMM_CHECK(awaited_ == 0);  // the application has released what it had to
+  KLAMM_CHECK(isCooperative_ || owned_.empty());
   protocol::JoinGroupRequest join;
   join.groupId = settings_.groupId;
   join.sessionTimeoutMs = millis(settings_.sessionTimeout);
@@ -407,7 +411,8 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
   transitionTo(State::Stable);
   const auto isSubscribed = [this](const TopicPartition& partition) { return subscribesTo(partition.topic); };
   if (!std::all_of(assignment->partitions.begin(), assignment->partitions.end(), isSubscribed)) {
-    if (++failedSyncs_ > kSyncsWithoutBackoff) backOff(now);
+    ++failedSyncs_;
+    if (failedSyncs_ > kSyncsWithoutBackoff) backOff(now);
     rejectAssignment(*assignment);
     return;
   }
@@ -447,7 +452,8 @@ GroupEvent ClassicMembership::adopt(MemberAssignment assignment) {
 
 void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
   const Reaction reaction = client::reactionTo(ApiKey::SyncGroup, code);
-  const bool tooOften = ++failedSyncs_ > kSyncsWithoutBackoff;
+  ++failedSyncs_;
+  const bool tooOften = failedSyncs_ > kSyncsWithoutBackoff;
   switch (reaction) {
     case Reaction::Rejoin:
       if (tooOften) backOff(now);
@@ -489,7 +495,9 @@ void ClassicMembership::pollDescribe(GroupActions& actions, TimePoint now) {
 void ClassicMembership::onDescribe(Result<GroupResponse> response, TimePoint now) {
   const auto* described = response ? std::get_if<protocol::DescribeGroupsResponse>(&*response) : nullptr;
   const auto* group = described != nullptr && !described->groups.empty() ? &described->groups.front() : nullptr;
-  const Error error = !response ? response.error() : Error(group != nullptr ? group->errorCode : ErrorCode::None);
+  Error error;
+  if (!response) error = response.error();
+  if (group != nullptr) error = Error(group->errorCode);
   if (error && (client::isRetriableFailure(ApiKey::DescribeGroups, error.code()) || isAuthenticationFailure(error))) {
     checkCoordinator(error);
     backOff(now);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
@@ -191,6 +192,7 @@ ConsumerMembership::ResolvedAssignment ConsumerMembership::resolve(const Partiti
 }
 
 void ConsumerMembership::reconcile() {
+  KLAMM_CHECK(awaited_ == 0);  // the application gets one assignment at a time
   const bool isNew = std::exchange(targetIsNew_, false);
   ResolvedAssignment next = resolve(*target_);
   if (owned_ && next.partitions == owned_->partitions) {
@@ -210,9 +212,11 @@ void ConsumerMembership::reconcile() {
 
 std::vector<Uuid> ConsumerMembership::topicIds() const {
   std::set<Uuid> ids;
-  for (const PartitionsById* some : {target_ ? &*target_ : nullptr, owned_ ? &owned_->partitions : nullptr}) {
-    if (some == nullptr) continue;
-    for (const auto& [id, numbers] : *some) ids.insert(id);
+  if (target_) {
+    for (const auto& [id, numbers] : *target_) ids.insert(id);
+  }
+  if (owned_) {
+    for (const auto& [id, numbers] : owned_->partitions) ids.insert(id);
   }
   return {ids.begin(), ids.end()};
 }
@@ -245,7 +249,7 @@ protocol::ConsumerGroupHeartbeatRequest ConsumerMembership::heartbeat() const {
   for (const auto& [id, numbers] : next_.partitions) owned[id].insert(numbers.begin(), numbers.end());
   auto& topics = heartbeat.topicPartitions.emplace();
   for (const auto& [id, numbers] : owned) {
-    topics.emplace_back().topicId = id;
+    topics.push_back({.topicId = id});
     topics.back().partitions.assign(numbers.begin(), numbers.end());
   }
   return heartbeat;
@@ -259,6 +263,7 @@ void ConsumerMembership::sendLeave(GroupMembershipOperation operation) {
 }
 
 void ConsumerMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
+  KLAMM_CHECK((state_ == State::Joining) == (epoch_ == 0));
   if (heartbeat_.isOpen()) return;
   const bool hasChanges = sendsAllFields_ || sendsSubscription_ || sendsOwned_;
   const TimePoint due = hasChanges ? retryAt_ : nextHeartbeat_;
@@ -268,7 +273,9 @@ void ConsumerMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
     actions.wakeAt = std::min(actions.wakeAt, coordinatorKnown_ ? due : retryAt_);
   } else {
     actions.requests.push_back({heartbeat(), heartbeat_.begin(), settings_.requestTimeout});
-    sendsAllFields_ = sendsSubscription_ = sendsOwned_ = false;
+    sendsAllFields_ = false;
+    sendsSubscription_ = false;
+    sendsOwned_ = false;
     isKnown_ = true;
     sentAt_ = now;
   }

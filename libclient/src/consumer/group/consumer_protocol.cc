@@ -84,7 +84,7 @@ Result<Buffer> encodeAssignment(const MemberAssignment& assignment) {
     auto entry =
         std::find_if(topics.begin(), topics.end(), [&](const auto& topic) { return topic.topic == partition.topic; });
     if (entry == topics.end()) {
-      topics.emplace_back().topic = partition.topic;
+      topics.push_back({.topic = partition.topic});
       entry = topics.end() - 1;
     }
     entry->partitions.push_back(partition.partition);

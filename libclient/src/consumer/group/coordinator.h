@@ -29,7 +29,8 @@ class GroupCoordinatorLink {
   [[nodiscard]] std::optional<client::NodeId> node() const noexcept { return node_; }
   /// Starts a lookup unless the coordinator is known or a lookup is in progress.
   void lookUpIfUnknown(TimePoint now) {
-    if (node_ || std::exchange(finding_, true)) return;
+    if (node_ || finding_) return;
+    finding_ = true;
     finder_.find(client::CoordinatorType::Group, groupId_, now + timeout_,
                  lifetime_.guard([this](Result<client::NodeId> found) {
                    finding_ = false;

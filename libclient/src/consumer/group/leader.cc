@@ -86,7 +86,10 @@ auto AssignmentMetadata::partitionRacks(const client::ClusterSnapshot& cluster, 
   for (std::size_t i = 0; watchesRacks_ && i < racks.size(); ++i) {
     for (const client::NodeId replica : known->partitions[i].replicas) {
       const Node* node = cluster.node(replica);
-      if (node == nullptr || node->rack) racks[i][replica] = node == nullptr ? std::nullopt : node->rack;
+      if (node == nullptr)
+        racks[i][replica] = std::nullopt;
+      else if (node->rack)
+        racks[i][replica] = node->rack;
     }
   }
   return racks;

@@ -30,7 +30,8 @@ void Membership::coordinatorFailed(const Error& why, TimePoint now) {
 }
 
 std::uint64_t Membership::emit(GroupEvent event) {
-  event.id = ++lastEvent_;
+  ++lastEvent_;
+  event.id = lastEvent_;
   events_.push_back(std::move(event));
   return lastEvent_;
 }
@@ -64,7 +65,8 @@ bool Membership::isPollOverdue(GroupActions& actions, TimePoint now) const {
 
 void Membership::backOff(TimePoint now) {
   const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
-  retryAt_ = now + backoff.after(++failures_, random_);
+  ++failures_;
+  retryAt_ = now + backoff.after(failures_, random_);
 }
 
 void Membership::loseCoordinator() noexcept {

@@ -13,16 +13,15 @@ constexpr Millis kEpochCheckInterval{100};
 
 }  // namespace
 
-EpochChecks::EpochChecks(Duration requestTimeout, client::NetworkClient& network, client::Metadata& metadata,
-                         GroupCoordinatorLink& coordinator, OffsetQueries& queries, const Clock& clock,
-                         std::function<void()> changed)
+EpochChecks::EpochChecks(Duration requestTimeout, const LookupContext& context, GroupCoordinatorLink& coordinator,
+                         OffsetQueries& queries)
     : requestTimeout_(requestTimeout),
-      network_(network),
-      metadata_(metadata),
+      network_(context.network),
+      metadata_(context.metadata),
       coordinator_(coordinator),
       queries_(queries),
-      clock_(clock),
-      changed_(std::move(changed)) {}
+      clock_(context.clock),
+      changed_(context.changed) {}
 
 bool EpochChecks::isForeign(const TopicPartition& partition, std::int32_t epoch, std::int64_t offset, TimePoint now) {
   Check& check = checks_[partition];
@@ -34,7 +33,8 @@ bool EpochChecks::isForeign(const TopicPartition& partition, std::int32_t epoch,
 
 std::optional<std::int64_t> EpochChecks::takeEnd(const TopicPartition& partition, std::int64_t offset) {
   Check& check = checks_.at(partition);
-  return check.offset == offset ? std::exchange(check.end, std::nullopt) : std::nullopt;
+  if (check.offset != offset) return std::nullopt;
+  return std::exchange(check.end, std::nullopt);
 }
 
 TimePoint EpochChecks::run(const client::ClusterSnapshot& cluster, TimePoint now) {
@@ -57,7 +57,7 @@ void EpochChecks::requestMetadata(client::NodeId node, const std::set<std::strin
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = false;
   request.topics.emplace();
-  for (const std::string& topic : topics) request.topics->emplace_back().name = topic;
+  for (const std::string& topic : topics) request.topics->push_back({.name = topic});
   network_.send(node, client::Channel::General, std::move(request), {.timeout = requestTimeout_},
                 lifetime_.guard([this, node](Result<protocol::MetadataResponse> response) {
                   inFlight_.erase(node);

@@ -12,6 +12,7 @@
 #include "client/network/network_client.h"
 #include "consumer/group/coordinator.h"
 #include "consumer/offsets/list_offsets.h"
+#include "consumer/offsets/lookup_context.h"
 #include "protocol/03_metadata.h"
 
 namespace klamm::consumer {
@@ -26,9 +27,8 @@ namespace klamm::consumer {
 /// Threading: the I/O thread.
 class EpochChecks {
  public:
-  EpochChecks(Duration requestTimeout, client::NetworkClient& network, client::Metadata& metadata,
-              GroupCoordinatorLink& coordinator, OffsetQueries& queries, const Clock& clock,
-              std::function<void()> changed);
+  EpochChecks(Duration requestTimeout, const LookupContext& context, GroupCoordinatorLink& coordinator,
+              OffsetQueries& queries);
 
   /// Returns true if the epoch is known to be foreign. Otherwise the next run() asks about it.
   [[nodiscard]] bool isForeign(const TopicPartition& partition, std::int32_t epoch, std::int64_t offset, TimePoint now);

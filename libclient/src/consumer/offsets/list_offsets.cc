@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 
@@ -31,7 +32,7 @@ std::vector<LeaderQuery> queriesByLeader(const OffsetTargets& targets, const cli
     }
     auto& request = requests[known->leader];
     if (request.topics.empty() || request.topics.back().name != partition.topic)
-      request.topics.emplace_back().name = partition.topic;
+      request.topics.push_back({.name = partition.topic});
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partitionIndex = partition.partition;
     entry.currentLeaderEpoch = known->leaderEpoch;
@@ -106,7 +107,8 @@ TimePoint OffsetQueries::run(TimePoint now) {
       continue;
     }
     if (query->inFlight == 0 && query->retryAt <= now) send(query, now);
-    wakeAt = std::min({wakeAt, query->deadline, query->inFlight > 0 ? query->deadline : std::max(query->retryAt, now)});
+    wakeAt = std::min(wakeAt, query->deadline);
+    if (query->inFlight == 0) wakeAt = std::min(wakeAt, std::max(query->retryAt, now));
     ++at;
   }
   return wakeAt;
@@ -140,6 +142,7 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
 }
 
 void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response) {
+  KLAMM_CHECK(query->inFlight > 0);
   --query->inFlight;
   const TimePoint now = clock_.now();
   if (!response) {

@@ -19,6 +19,7 @@
 #include "client/logging/stall_log.h"
 #include "client/metadata/metadata.h"
 #include "client/network/network_client.h"
+#include "consumer/offsets/lookup_context.h"
 #include "protocol/02_list_offsets.h"
 
 namespace klamm::consumer {
@@ -56,16 +57,14 @@ class OffsetQueries {
   };
   using Done = std::function<void(Result<FoundOffsets>)>;
 
-  /// Calls `changed` when run() has work to do.
-  OffsetQueries(Settings settings, client::NetworkClient& network, client::Metadata& metadata, const Clock& clock,
-                const Log& log, std::function<void()> changed)
+  OffsetQueries(Settings settings, const LookupContext& context)
       : settings_(settings),
-        network_(network),
-        metadata_(metadata),
-        clock_(clock),
-        stalls_(log, {.activity = "list the offsets of",
-                      .advice = "the call fails after its timeout or default.api.timeout.ms"}),
-        changed_(std::move(changed)) {}
+        network_(context.network),
+        metadata_(context.metadata),
+        clock_(context.clock),
+        stalls_(context.log, {.activity = "list the offsets of",
+                              .advice = "the call fails after its timeout or default.api.timeout.ms"}),
+        changed_(context.changed) {}
 
   void start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore = {});
   [[nodiscard]] TimePoint run(TimePoint now);

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "protocol/field_versions.h"
 
@@ -69,7 +70,7 @@ void finish(Operation& operation, Outcome&& outcome) {
   if (const auto done = std::exchange(operation.done, nullptr)) done(std::forward<Outcome>(outcome));
 }
 
-/// Moves the operations whose deadline has passed from `from` to `late`.
+/// Moves the operations whose deadline has passed from `from` to `expired`.
 template <class Operations, class Pointer>
 void takeExpired(Operations& from, TimePoint now, std::vector<Pointer>& expired) {
   const auto isExpired = [now](const Pointer& operation) { return operation->deadline <= now; };
@@ -165,9 +166,11 @@ void OffsetCommits::release(const TopicPartitions* partitions) {
   const auto trim = [partitions](Commit& commit) {
     if (commit.committer == Committer::Standalone) return;
     const std::size_t before = commit.offsets.size();
-    if (partitions == nullptr) commit.offsets.clear();
-    for (std::size_t i = 0; partitions != nullptr && i < partitions->size(); ++i)
-      commit.offsets.erase((*partitions)[i]);
+    if (partitions == nullptr) {
+      commit.offsets.clear();
+    } else {
+      for (const TopicPartition& partition : *partitions) commit.offsets.erase(partition);
+    }
     commit.isIncomplete = commit.isIncomplete || commit.offsets.size() != before;
   };
   if (blockingCommit_) trim(*blockingCommit_);
@@ -204,7 +207,9 @@ bool OffsetCommits::expire(TimePoint now) {
 TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
   TimePoint next = blockingCommit_ ? blockingCommit_->deadline : TimePoint::max();
   for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
-  const auto runAgainBy = [&](TimePoint when) { next = when > now ? std::min(next, when) : next; };
+  const auto runAgainBy = [&](TimePoint when) {
+    if (when > now) next = std::min(next, when);
+  };
   if (!commits_.empty()) {
     runAgainBy(commits_.front()->awaitsCheckUntil);
     runAgainBy(commits_.front()->retry.at);
@@ -223,8 +228,9 @@ bool OffsetCommits::isAnyDue(TimePoint now) const {
 }
 
 TimePoint OffsetCommits::run(TimePoint now) {
-  while (expire(now)) {
-  }
+  // A callback may queue another operation whose deadline has passed.
+  bool hasExpired = true;
+  while (hasExpired) hasExpired = expire(now);
   if (commits_.empty() && lookups_.empty()) {
     if (!blockingCommit_ && sentLookups_.empty()) lastError_ = {};
   } else if (const auto node = coordinator_.node()) {
@@ -336,14 +342,16 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
   if (std::any_of(request.topics.begin(), request.topics.end(),
                   [](const auto& topic) { return topic.topicId.isZero(); }))
     options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
+  KLAMM_CHECK(!blockingCommit_ || *blockingCommit_->abandoned);  // its retry would overwrite this commit
   if (commit.untilDeadline) blockingCommit_ = pending;
   const std::int32_t generation = request.generationIdOrMemberEpoch;
+  auto onResponse = [this, node, pending, generation,
+                     sentAt = clock_.now()](Result<protocol::OffsetCommitResponse> response) {
+    if (response) hooks_.responded(sentAt);
+    onCommitResponse(node, pending, generation, std::move(response));
+  };
   network_.send<protocol::OffsetCommitRequest>(node, client::Channel::Coordinator, std::move(request), options,
-                                               lifetime_.guard([this, node, pending, generation, sentAt = clock_.now()](
-                                                                   Result<protocol::OffsetCommitResponse> response) {
-                                                 if (response) hooks_.responded(sentAt);
-                                                 onCommitResponse(node, pending, generation, std::move(response));
-                                               }));
+                                               lifetime_.guard(std::move(onResponse)));
 }
 
 void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
@@ -364,7 +372,10 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   hooks_.changed();
 }
 
-void OffsetCommits::backOff(Retry& retry) const { retry.at = clock_.now() + settings_.backoff.after(++retry.failures); }
+void OffsetCommits::backOff(Retry& retry) const {
+  ++retry.failures;
+  retry.at = clock_.now() + settings_.backoff.after(retry.failures);
+}
 
 void OffsetCommits::retry(const CommitPtr& commit) {
   backOff(commit->retry);

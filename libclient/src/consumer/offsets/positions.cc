@@ -35,19 +35,18 @@ Error truncation(const PartitionState& state, OffsetMap divergentOffsets) {
 
 }  // namespace
 
-Positions::Positions(Settings settings, ConsumerShared& shared, client::NetworkClient& network,
-                     client::Metadata& metadata, GroupCoordinatorLink& coordinator, OffsetQueries& queries,
-                     OffsetCommits* commits, const Clock& clock, Log log, std::function<void()> changed)
+Positions::Positions(Settings settings, const LookupContext& context, ConsumerShared& shared,
+                     GroupCoordinatorLink& coordinator, OffsetQueries& queries, OffsetCommits* commits)
     : settings_(settings),
       shared_(shared),
-      network_(network),
-      metadata_(metadata),
+      network_(context.network),
+      metadata_(context.metadata),
       commits_(commits),
-      clock_(clock),
-      log_(std::move(log)),
-      changed_(std::move(changed)),
-      topicChecks_({settings.requestTimeout, settings.retryBackoff}, shared, network, metadata, clock, log_, changed_),
-      epochChecks_(settings.requestTimeout, network, metadata, coordinator, queries, clock, changed_) {}
+      clock_(context.clock),
+      log_(context.log),
+      changed_(context.changed),
+      topicChecks_({.requestTimeout = settings.requestTimeout, .retryBackoff = settings.retryBackoff}, context, shared),
+      epochChecks_(settings.requestTimeout, context, coordinator, queries) {}
 
 std::int32_t Positions::leaderEpoch(const TopicPartition& partition) const {
   const auto cluster = metadata_.snapshot();
@@ -72,7 +71,7 @@ TimePoint Positions::run(TimePoint now) {
     if (state->phase != Phase::Fetching && !state->isLookingUp && state->retryAt > now)
       wakeAt = std::min(wakeAt, state->retryAt);
   }
-  if (shared_.subscriptions.awaitsPoll()) shared_.notify();  // a call that is still waiting renews its demand
+  if (shared_.subscriptions.awaitsPoll()) shared_.notify();  // a call that is still waiting renews its permission
   return wakeAt;
 }
 
@@ -140,7 +139,7 @@ void Positions::lookUpCommitted(TimePoint now) {
     const MutexLock lock(shared_.mutex);
     for (PartitionState* state : shared_.subscriptions.needingLookUp(Phase::Initializing, now)) {
       if (settings_.hasGroup && commits_ != nullptr) {
-        requested->push_back({*state->name, state->incarnation, -1});
+        requested->push_back({.partition = *state->name, .incarnation = state->incarnation});
         state->isLookingUp = true;
       } else {
         startWithoutCommit(*state);
@@ -173,8 +172,9 @@ void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requeste
       if (const auto found = offsets->find(pending.partition); found != offsets->end()) {
         log_.info("{}-{} starts at the committed offset {}", pending.partition.topic, pending.partition.partition,
                   found->second.offset);
-        subscriptions.startAtCommit(*state,
-                                    {found->second.offset, found->second.leaderEpoch, leaderEpoch(pending.partition)});
+        subscriptions.startAtCommit(*state, {.offset = found->second.offset,
+                                             .offsetEpoch = found->second.leaderEpoch,
+                                             .leaderEpoch = leaderEpoch(pending.partition)});
         noteMetadata(*state, *metadata_.snapshot());
       } else {
         startWithoutCommit(*state);
@@ -204,7 +204,7 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
       }
       targets[partition] =
           needsEndFirst(state) ? protocol::kLatestTimestamp : state.resetTo.timestamp(clock_.wallMillis());
-      pending[partition] = {partition, state.incarnation, -1};
+      pending[partition] = {.partition = partition, .incarnation = state.incarnation};
     }
     if (targets.empty()) return;
     requests = queriesByLeader(targets, cluster, settings_.readCommitted, settings_.requestTimeout, withoutLeader);
@@ -273,7 +273,8 @@ void Positions::applyReset(const PendingPartition& pending, const FoundOffset& f
     logReset(*state, offset);
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
-    subscriptions.startAt(*state, {offset, {}, leaderEpoch(pending.partition)}, false);
+    subscriptions.startAt(*state, {.offset = offset, .leaderEpoch = leaderEpoch(pending.partition)},
+                          /*validate=*/false);
     subscriptions.noteReset(*state);
     if (!state->readFrom.isZero()) state->tieToTopic();
   } else {
@@ -322,13 +323,13 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
       }
       auto& request = requests[known->leader];
       if (request.topics.empty() || request.topics.back().topic != partition.topic)
-        request.topics.emplace_back().topic = partition.topic;
+        request.topics.push_back({.topic = partition.topic});
       auto& entry = request.topics.back().partitions.emplace_back();
       entry.partition = partition.partition;
       entry.currentLeaderEpoch = known->leaderEpoch;
       entry.leaderEpoch = *state.position.offsetEpoch;
       state.isLookingUp = true;
-      pending[known->leader].push_back({partition, state.incarnation, *state.position.offsetEpoch});
+      pending[known->leader].push_back({.partition = partition, .incarnation = state.incarnation});
     }
   }
   if (leaderMissing) metadata_.requestUpdate("a leader is not known");
@@ -381,7 +382,7 @@ void Positions::dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch
         "cannot check the position in {}, and continuing at offset {}: no broker knows leader epoch {}, so the topic "
         "was probably created again or mirrored",
         partition.toString(), offset, epoch);
-    subscriptions.startAt(state, {offset, {}, leaderEpoch}, false);
+    subscriptions.startAt(state, {.offset = offset, .leaderEpoch = leaderEpoch}, /*validate=*/false);
     return;
   }
   state.isOutOfRange = true;
@@ -455,7 +456,9 @@ void Positions::applyValidation(const PendingPartition& pending,
         "the log of {}-{} was truncated, so it continues at offset {} instead of {}; the records in between were lost: "
         "check the topic's unclean.leader.election.enable",
         pending.partition.topic, pending.partition.partition, end.endOffset, state->position.offset);
-    subscriptions.startAt(*state, {end.endOffset, end.leaderEpoch, state->position.leaderEpoch}, false);
+    subscriptions.startAt(
+        *state, {.offset = end.endOffset, .offsetEpoch = end.leaderEpoch, .leaderEpoch = state->position.leaderEpoch},
+        /*validate=*/false);
   }
 }
 

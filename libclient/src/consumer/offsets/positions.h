@@ -13,6 +13,7 @@
 #include "client/network/network_client.h"
 #include "consumer/offsets/epoch_checks.h"
 #include "consumer/offsets/list_offsets.h"
+#include "consumer/offsets/lookup_context.h"
 #include "consumer/offsets/offset_commits.h"
 #include "consumer/offsets/topic_checks.h"
 #include "consumer/state/consumer_shared.h"
@@ -26,7 +27,7 @@ namespace klamm::consumer {
 ///     AwaitReset       ListOffsets to the leader
 ///     AwaitValidation  OffsetForLeaderEpoch to the leader (KIP-320): was the log truncated below the position?
 ///
-/// Sends these only on the application's demand. After a failure, the partition waits for the next demand. A partition
+/// Sends these only with a FetchPermission. After a failure, the partition waits for a new permission. A partition
 /// whose topic has a new id first waits for TopicChecks, and one whose leader is older than its position for
 /// EpochChecks. Reports problems that it cannot resolve (auto.offset.reset=none, authorization failures) to the
 /// application. Threading: the I/O thread. Holds the shared mutex only briefly.
@@ -38,9 +39,8 @@ class Positions {
     Duration requestTimeout = std::chrono::seconds(30);
     Duration retryBackoff = std::chrono::milliseconds(100);
   };
-  Positions(Settings settings, ConsumerShared& shared, client::NetworkClient& network, client::Metadata& metadata,
-            GroupCoordinatorLink& coordinator, OffsetQueries& queries, OffsetCommits* commits, const Clock& clock,
-            Log log, std::function<void()> changed);
+  Positions(Settings settings, const LookupContext& context, ConsumerShared& shared, GroupCoordinatorLink& coordinator,
+            OffsetQueries& queries, OffsetCommits* commits);
 
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Call when partition leaders or topic ids may have changed.
@@ -52,7 +52,6 @@ class Positions {
   struct PendingPartition {
     TopicPartition partition = {};
     std::uint64_t incarnation = 0;
-    std::int32_t offsetEpoch = -1;
   };
   using PendingByNode = std::map<client::NodeId, std::vector<PendingPartition>>;
 

@@ -20,7 +20,8 @@ constexpr int kMaxChecksPerBroker = 5;
 protocol::FetchRequest requestForLastBatch(const PartitionState& state, std::int32_t leaderEpoch) {
   protocol::FetchRequest request;
   request.maxWaitMs = 0;
-  request.minBytes = request.maxBytes = 1;
+  request.minBytes = 1;
+  request.maxBytes = 1;
   request.sessionEpoch = -1;
   auto& topic = request.topics.emplace_back();
   topic.topic = state.name->topic;
@@ -53,15 +54,14 @@ Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const Bat
 
 }  // namespace
 
-TopicChecks::TopicChecks(Settings settings, ConsumerShared& shared, client::NetworkClient& network,
-                         client::Metadata& metadata, const Clock& clock, Log log, std::function<void()> changed)
+TopicChecks::TopicChecks(Settings settings, const LookupContext& context, ConsumerShared& shared)
     : settings_(settings),
       shared_(shared),
-      network_(network),
-      metadata_(metadata),
-      clock_(clock),
-      log_(std::move(log)),
-      changed_(std::move(changed)) {}
+      network_(context.network),
+      metadata_(context.metadata),
+      clock_(context.clock),
+      log_(context.log),
+      changed_(context.changed) {}
 
 void TopicChecks::noteTopicId(SubscriptionState& subscriptions, PartitionState& state,
                               const client::ClusterSnapshot& cluster) {
@@ -74,7 +74,9 @@ void TopicChecks::noteTopicId(SubscriptionState& subscriptions, PartitionState& 
   if (change == TopicChange::Reverted) consequence = "continuing at the position that was read under this id";
   if (change == TopicChange::NeedsCheck) consequence = "checking whether the topic was deleted and created again";
   log_.warn("the topic id of {} has changed to {}; {}", state.name->toString(), topic->id.toString(), consequence);
-  if (state.awaitsTopicCheck && !decideWithoutRequest(subscriptions, state, cluster)) hasChecks_ = true;
+  if (!state.awaitsTopicCheck) return;
+  const bool isDecided = decideWithoutRequest(subscriptions, state, cluster);
+  if (!isDecided) hasChecks_ = true;
 }
 
 bool TopicChecks::decideWithoutRequest(SubscriptionState& subscriptions, PartitionState& state,

@@ -14,17 +14,18 @@
 #include "client/logging/stall_log.h"
 #include "client/metadata/metadata.h"
 #include "client/network/network_client.h"
+#include "consumer/offsets/lookup_context.h"
 #include "consumer/state/consumer_shared.h"
 #include "protocol/01_fetch.h"
 
 namespace klamm::consumer {
 
 /// A new id usually means that the topic was deleted and created again. Old tools and migrations can also change the id
-/// and keep the records. This class therefore fetches the last batch of each partition in doubt again. The position
+/// and keep the records. This class therefore fetches the last batch of each such partition again. The position
 /// stays if the batch has the same offset and CRC. In every other case the partition starts again, because repeating
 /// records is safer than skipping them.
 ///
-/// A check needs no demand from the application, whose commit may be waiting for it.
+/// A check needs no permission from the application, whose commit may be waiting for it.
 /// Threading: the I/O thread.
 class TopicChecks {
  public:
@@ -32,8 +33,7 @@ class TopicChecks {
     Duration requestTimeout = std::chrono::seconds(30);
     Duration retryBackoff = std::chrono::milliseconds(100);
   };
-  TopicChecks(Settings settings, ConsumerShared& shared, client::NetworkClient& network, client::Metadata& metadata,
-              const Clock& clock, Log log, std::function<void()> changed);
+  TopicChecks(Settings settings, const LookupContext& context, ConsumerShared& shared);
 
   /// Takes the id of the partition's topic from the metadata, and warns if it has changed. The caller holds the lock.
   void noteTopicId(SubscriptionState& subscriptions, PartitionState& state, const client::ClusterSnapshot& cluster);
@@ -63,7 +63,7 @@ class TopicChecks {
   Log log_;
   client::StallLog stalls_{log_, {.activity = "check the new topic id of"}};
   std::function<void()> changed_;
-  bool hasChecks_ = false;  ///< false only if no partition is in doubt
+  bool hasChecks_ = false;  ///< false only if no partition awaits a check
   std::map<client::NodeId, int> inFlight_;
   Lifetime lifetime_;
 };

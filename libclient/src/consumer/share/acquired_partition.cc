@@ -55,6 +55,7 @@ AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, st
 
 std::size_t AcquiredPartition::open(std::size_t records, std::size_t maxBytes) {
   if (count(State::Done) == entries_.size()) {
+    KLAMM_CHECK(firstDecided_ == SIZE_MAX);  // it is an index into entries_
     entries_.clear();
     opened_.clear();
     counts_ = {};
@@ -63,7 +64,10 @@ std::size_t AcquiredPartition::open(std::size_t records, std::size_t maxBytes) {
   while (canOpen() && count(State::Unread) < records && bytes < maxBytes) {
     const record::BatchReader before = batches_;
     try {
-      bytes += record::startsWithMessage(batches_.rest()) ? openMessages() : openBatch();
+      if (record::startsWithMessage(batches_.rest()))
+        bytes += openMessages();
+      else
+        bytes += openBatch();
     } catch (...) {
       batches_ = before;  // otherwise the batch's records would count as gaps
       throw;
@@ -82,9 +86,11 @@ std::size_t AcquiredPartition::openBatch() {
                AcknowledgeType::Release);
     return 0;
   }
-  if (const Status checked = checkCrcs_ ? batch->checkCrc() : Status(); !checked) {
-    noteDamage(checked.error(), AcknowledgeType::Reject);
-    return 0;
+  if (checkCrcs_) {
+    if (const Status checked = batch->checkCrc(); !checked) {
+      noteDamage(checked.error(), AcknowledgeType::Reject);
+      return 0;
+    }
   }
   const record::BatchHeader& header = batch->header();
   if (header.baseOffset < 0 || header.baseOffset > kHighestShareOffset || header.lastOffsetDelta < 0 ||
@@ -308,8 +314,10 @@ void AcquiredPartition::onResult(const Acknowledgements& result) noexcept {
   for (const OutcomeRange& range : result.ranges) {
     if (range.type != AcknowledgeType::Renew) continue;
     if (result.lockTimeout) lockTimeout_ = result.lockTimeout;
-    for (std::size_t at = find(range.first); at < entries_.size() && entries_[at].offset <= range.last; ++at)
+    for (std::size_t at = find(range.first); at < entries_.size() && entries_[at].offset <= range.last; ++at) {
+      KLAMM_CHECK(entries_[at].state == State::Renewing);  // each renewal gets one result
       setState(entries_[at], result.error ? State::Done : State::Returning);
+    }
   }
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/check.h"
+
 namespace klamm::consumer {
 namespace {
 
@@ -28,6 +30,7 @@ bool HeldRecords::canTake() const noexcept {
 }
 
 Error HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
+  KLAMM_CHECK(count(State::Delivered) == 0);  // the last poll's records are acknowledged or returned
   const State state = count(State::Returning) > 0 ? State::Returning : State::Unread;
   std::size_t bytes = 0;
   for (AcquiredPartition& partition : partitions_) {
@@ -66,7 +69,9 @@ bool HeldRecords::acknowledge(std::string_view topic, std::int32_t partition, st
     if (lastAcknowledged_ >= partitions_.size()) lastAcknowledged_ = 0;
     AcquiredPartition& candidate = partitions_[lastAcknowledged_];
     const TopicPartition& name = candidate.acquisition().name;
-    if (name.partition == partition && name.topic == topic && candidate.acknowledge(offset, type)) return true;
+    if (name.partition == partition && name.topic == topic) {
+      if (candidate.acknowledge(offset, type)) return true;
+    }
     ++lastAcknowledged_;
   }
   return false;

@@ -48,17 +48,16 @@ class SharePollInterruption final : public detail::Interruptible {
 class NetworkShareConsumer::Guard {
  public:
   /// A fast path runs no callback, and makes no work for poll().
-  explicit Guard(NetworkShareConsumer& backend, bool isFastPath = false)
-      : backend_(backend),
-        rearms_(!isFastPath),
-        entered_(backend.owningProcess_.isCurrent() &&
-                 backend.user_.compare_exchange_strong(user_, std::this_thread::get_id(), std::memory_order_acquire)) {
+  explicit Guard(NetworkShareConsumer& backend, bool isFastPath = false) : backend_(backend), rearms_(!isFastPath) {
+    if (backend.owningProcess_.isCurrent())
+      entered_ = backend.callingThread_.compare_exchange_strong(earlierCaller_, std::this_thread::get_id(),
+                                                                std::memory_order_acquire);
     if (!isFastPath) noCancel_.emplace();
   }
   ~Guard() {
     if (!entered_) return;
     if (rearms_ && backend_.ready_) backend_.rearm();
-    backend_.user_.store({}, std::memory_order_release);
+    backend_.callingThread_.store({}, std::memory_order_release);
   }
   Guard(const Guard&) = delete;
   Guard& operator=(const Guard&) = delete;
@@ -69,7 +68,7 @@ class NetworkShareConsumer::Guard {
   /// Returns why isOpen() is false.
   [[nodiscard]] Error error() const {
     if (!backend_.owningProcess_.isCurrent()) return forkedShareConsumerError();
-    if (user_ == std::this_thread::get_id())
+    if (earlierCaller_ == std::this_thread::get_id())
       return {ErrorCode::IllegalState, "a callback or deserializer must not call its share consumer"};
     if (!entered_) return {ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads"};
     return backend_.closeBy_ ? Error(ErrorCode::Closed, "this consumer has already been closed")
@@ -79,9 +78,9 @@ class NetworkShareConsumer::Guard {
  private:
   std::optional<detail::CancellationGuard> noCancel_;
   NetworkShareConsumer& backend_;
-  std::thread::id user_;  ///< the thread that was already inside, if any
+  std::thread::id earlierCaller_;  ///< the thread that was already inside, if any
   bool rearms_;
-  bool entered_;
+  bool entered_ = false;
 };
 
 NetworkShareConsumer::NetworkShareConsumer(ShareSettings settings, std::unique_ptr<client::Client> client)
@@ -224,7 +223,8 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, co
   return {};
 }
 
-/// Has Java's order. So a poll that throws WakeupException has accepted the last records, and close() sends that.
+/// The steps are in Java's order. A poll that throws WakeupException has therefore already accepted the last records,
+/// and close() sends those acknowledgements.
 Error NetworkShareConsumer::beginPoll(TimePoint now) {
   shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
   {
@@ -259,9 +259,9 @@ Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::
 }
 
 Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::PollOptions& options) {
-  const SharePollInterruption call(shared_, options.stop);
+  const SharePollInterruption interruption(shared_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
-  if (decoder != nullptr) decoder->caller = &call;
+  if (decoder != nullptr) decoder->caller = &interruption;
   const ScopeExit taken([decoder] {
     if (decoder != nullptr) decoder->caller = nullptr;
   });
@@ -270,7 +270,7 @@ Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::Poll
   Error error = held_.take(static_cast<std::size_t>(settings_.maxPollRecords), out, decoder);
   const bool decoderGaveUp =
       error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->isRecordBad;
-  if (decoderGaveUp && call.isInterrupted()) {
+  if (decoderGaveUp && interruption.isInterrupted()) {
     const bool wasWoken = shared_.wakeupRequested.exchange(false);
     return wasWoken ? Error(ErrorCode::Wakeup) : Error();
   }
@@ -431,7 +431,8 @@ Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsC
 
 Error NetworkShareConsumer::commitWithRetries(Timeout timeout, AcknowledgementResultsCallback callback) {
   const Guard guard(*this);
-  return guard.isOpen() ? startCommit(timeout, std::move(callback)) : guard.error();
+  if (!guard.isOpen()) return guard.error();
+  return startCommit(timeout, std::move(callback));
 }
 
 Error NetworkShareConsumer::commitWithoutWaiting(AcknowledgementResults& out) {
@@ -443,7 +444,9 @@ Error NetworkShareConsumer::commitWithoutWaiting(AcknowledgementResults& out) {
     out[name] = client::partitionError(ErrorCode::RequestTimedOut, "acknowledging records of", name);
   }
   if (Error error = startCommit(Millis(0), {})) return error;
-  return !out.empty() && shared_.wakeupRequested.exchange(false) ? Error(ErrorCode::Wakeup) : Error();
+  if (out.empty()) return {};
+  if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
+  return {};
 }
 
 Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& out) {
@@ -467,7 +470,8 @@ Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& 
   });
   if (error) return error;
   // As in Java, a wakeup interrupts every commit that sends something. The driver enforces the timeout.
-  while (!outcome->isSet || !outcome->results.empty()) {
+  const auto hasSentNothing = [&] { return outcome->isSet && outcome->results.empty(); };
+  while (!hasSentNothing()) {
     if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
     if (outcome->isSet) break;
     {
@@ -584,8 +588,11 @@ std::unique_ptr<ShareConsumerBackend> makeShareConsumerBackend(const Config& con
   client::CheckedConfig checked(config, ClientKind::Consumer);
   auto settings = consumer::ShareSettings::from(checked.config());
   checked.add(settings);
-  auto client =
-      checked.status().and_then([&] { return client::Client::start(settings->client, client::logOf(config)); });
+  if (const Status valid = checked.status(); !valid) {
+    error = valid.error();
+    return nullptr;
+  }
+  auto client = client::Client::start(settings->client, client::logOf(config));
   if (!client) {
     error = client.error();
     return nullptr;

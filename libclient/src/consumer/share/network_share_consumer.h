@@ -84,7 +84,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   ShareConsumerShared shared_;
   ShareConsumerDriver driver_;
 
-  std::atomic<std::thread::id> user_{};
+  std::atomic<std::thread::id> callingThread_{};
   std::set<std::string> topics_;
   bool wasSubscribed_ = false;  ///< at the last poll
   HeldRecords held_;

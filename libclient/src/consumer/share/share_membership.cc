@@ -47,6 +47,8 @@ TimePoint ShareMembership::dueAt() const noexcept {
 
 ShareMembership::Heartbeat ShareMembership::heartbeat(TimePoint now) {
   KLAMM_CHECK(!pending_.isOpen());
+  KLAMM_CHECK(isActive() || epoch_ == 0);
+  KLAMM_CHECK(epoch_ > 0 || assignment_.empty());
   Request request{.groupId = settings_.groupId, .memberId = memberId_, .memberEpoch = isActive() ? epoch_ : -1};
   if (isActive() && sendsAllFields_) {
     sendsAllFields_ = false;

@@ -31,7 +31,7 @@ std::optional<Millis> lockTimeoutOf(std::int32_t milliseconds) {
 /// Returns the entry of a topic. The calls must come in the order of the ids.
 template <class Topics>
 auto& shareTopicIn(Topics& topics, const Uuid& id) {
-  if (topics.empty() || topics.back().topicId != id) topics.emplace_back().topicId = id;
+  if (topics.empty() || topics.back().topicId != id) topics.push_back({.topicId = id});
   return topics.back();
 }
 
@@ -70,7 +70,10 @@ void ShareSession::end(const Error& error, ShareResults& out) {
   matchesAssignment_ = assigned_.empty();
   for (auto& [id, acknowledgements] : sent_) acknowledgements.error = error;
   finishSent(out);
-  for (Acknowledgements& acknowledgements : std::exchange(queued_, {})) enqueue(std::move(acknowledgements), out);
+  for (Acknowledgements& acknowledgements : std::exchange(queued_, {})) {
+    acknowledgements.error = ErrorCode::ShareSessionNotFound;
+    out.finished.push_back(std::move(acknowledgements));
+  }
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------
@@ -96,7 +99,8 @@ void ShareSession::takeQueued() {
   const bool isRetry = queued_.front().isRetry;
   while (!queued_.empty() && queued_.front().commit.get() == commit && queued_.front().isRetry == isRetry) {
     Acknowledgements& next = queued_.front();
-    next.error = ErrorCode::InvalidRecordState;  // as in Java, if the response omits the partition
+    KLAMM_CHECK(next.acquisition->session == sessionNumber_);  // it could otherwise apply to a later delivery
+    next.error = ErrorCode::InvalidRecordState;                // as in Java, if the response omits the partition
     const SharePartitionId id = next.acquisition->id;
     sent_.emplace(id, std::move(next));
     queued_.pop_front();
@@ -132,7 +136,9 @@ protocol::ShareFetchRequest ShareSession::makeFetchRequest(Goal goal) {
       if (!inSession_.contains(id)) added.push_back(id);
     }
     for (const auto& [id, name] : inSession_) {
-      if (!assigned_.contains(id)) shareTopicIn(forgotten, id.topic).partitions.push_back(id.partition);
+      if (assigned_.contains(id)) continue;
+      auto& topic = shareTopicIn(forgotten, id.topic);
+      topic.partitions.push_back(id.partition);
     }
     inSession_ = assigned_;
     matchesAssignment_ = true;

@@ -82,7 +82,7 @@ class ShareSession {
   /// Sets the result of a partition's acknowledgements in flight.
   void setResult(const SharePartitionId& id, const Error& error, std::int32_t lockTimeoutMs);
   void finishSent(ShareResults& out);
-  /// Queues the acknowledgements in flight again whose error may pass, and finishes the others.
+  /// Queues the acknowledgements in flight again if their error is transient, and finishes the others.
   void retryOrFinishSent(TimePoint now, ShareResults& out);
 
   const ShareSettings& settings_;
@@ -91,16 +91,16 @@ class ShareSession {
   std::int32_t maxRecords_ = 0;
   SharePartitions assigned_;
   SharePartitions inSession_;
-  bool matchesAssignment_ = true;    ///< the two are equal
-  std::uint64_t sessionNumber_ = 0;  ///< of the sessions that have ended
+  bool matchesAssignment_ = true;    ///< inSession_ equals assigned_
+  std::uint64_t sessionNumber_ = 0;  ///< grows when a session ends
   std::int32_t epoch_ = 0;           ///< of the next request, or of the one in flight
   bool hasRequestInFlight_ = false;
   Goal inFlightGoal_ = Goal::Nothing;
   std::deque<Acknowledgements> queued_;
   std::multimap<SharePartitionId, Acknowledgements> sent_;  ///< in the request in flight
   std::uint32_t failures_ = 0;                              ///< in a row
-  TimePoint fetchRetryAt_ = {};                             ///< the end of a backoff
-  TimePoint acknowledgeRetryAt_ = {};                       ///< the same
+  TimePoint fetchRetryAt_ = {};
+  TimePoint acknowledgeRetryAt_ = {};
 };
 
 }  // namespace klamm::consumer

@@ -17,8 +17,8 @@ namespace {
 namespace key = klamm::config;
 constexpr ClientKind kConsumer = ClientKind::Consumer;
 
-Status strategyError(const std::string& what) {
-  return klamm::fail(ErrorCode::InvalidClientConfig, "partition.assignment.strategy " + what);
+Error strategyError(const std::string& what) {
+  return {ErrorCode::InvalidClientConfig, "partition.assignment.strategy " + what};
 }
 
 /// Returns the assignors that partition.assignment.strategy names. It must name all of the application's.
@@ -31,12 +31,12 @@ Result<Assignors> namedAssignors(const Config& config, const Assignors& own) {
     if (assignors.back()) continue;
     std::string known = builtInAssignorNames();
     for (const auto& assignor : own) known.append(", ").append(assignor->name());
-    KLAMM_TRY(strategyError("names the unknown assignor '" + name + "': use " + known));
+    return klamm::fail(strategyError("names the unknown assignor '" + name + "': use " + known));
   }
   for (const auto& assignor : own) {
     if (std::find(assignors.begin(), assignors.end(), assignor) == assignors.end())
-      KLAMM_TRY(strategyError("does not name your assignor '" + std::string(assignor->name()) +
-                              "': add it, or unset the key"));
+      return klamm::fail(strategyError("does not name your assignor '" + std::string(assignor->name()) +
+                                       "': add it, or unset the key"));
   }
   return assignors;
 }
@@ -51,7 +51,7 @@ Result<Assignors> assignorsOf(const Config& config, const Assignors& own) {
   std::set<std::string> names;
   for (const auto& assignor : assignors) {
     if (!names.emplace(assignor->name()).second)
-      KLAMM_TRY(strategyError("has the assignor '" + std::string(assignor->name()) + "' twice"));
+      return klamm::fail(strategyError("has the assignor '" + std::string(assignor->name()) + "' twice"));
   }
   return assignors;
 }

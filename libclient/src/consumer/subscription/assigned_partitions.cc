@@ -3,13 +3,17 @@
 #include <limits>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::consumer {
 
 std::vector<std::string> AssignedPartitions::topics() const {
   std::vector<std::string> topics;
-  for (auto at = begin(); at != end();
-       at = states_.upper_bound({topics.back(), std::numeric_limits<std::int32_t>::max()}))
+  auto at = begin();
+  while (at != end()) {
     topics.push_back(at->first.topic);
+    at = states_.upper_bound({topics.back(), std::numeric_limits<std::int32_t>::max()});
+  }
   return topics;
 }
 
@@ -26,7 +30,9 @@ const PartitionState* AssignedPartitions::find(const TopicPartition& partition,
 
 PartitionState& AssignedPartitions::mark(const PartitionState& state) noexcept {
   auto& writable = const_cast<PartitionState&>(state);
-  if (!std::exchange(writable.isMarked, true)) marked_.push_back(&writable);
+  if (writable.isMarked) return writable;
+  writable.isMarked = true;
+  marked_.push_back(&writable);
   return writable;
 }
 
@@ -42,6 +48,7 @@ void AssignedPartitions::replace(const TopicPartitions& names, States added) {
   for (const TopicPartition& name : names) added.insert(states_.extract(name));
   states_.swap(added);
   byName_.swap(byName);
+  KLAMM_CHECK(byName_.size() == states_.size());
   marked_.clear();
   for (auto& [name, state] : states_) {
     state.isMarked = false;

@@ -33,6 +33,12 @@ struct Position {
   std::int32_t leaderEpoch = -1;                 ///< the leader's epoch when the position was last checked; -1: unknown
 };
 
+/// A position, and the log that it belongs to. Threading: value type.
+struct SavedPosition {
+  LogIdentity log = {};
+  Position position = {};
+};
+
 /// One assigned partition.
 ///
 ///     position:   the next offset for the application          ( <= nextFetch )
@@ -69,7 +75,7 @@ struct PartitionState {
   bool awaitsTopicCheck = false;  ///< the topic has a new id, so nothing is fetched or committed; see TopicChecks
   /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
   /// this one returns.
-  std::optional<std::pair<LogIdentity, Position>> interrupted = {};
+  std::optional<SavedPosition> beforeIdChange = {};
   std::int64_t nextFetch = 0;
   std::int32_t sessionNode = -1;    ///< the broker whose fetch session wants the partition, or -1
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
@@ -123,7 +129,7 @@ struct PartitionState {
     return phase == wanted && permission != FetchPermission::None && !isLookingUp && !awaitsTopicCheck &&
            retryAt <= now;
   }
-  /// Returns true if the partition needs no lookup, demand or commit, and has nothing buffered.
+  /// Returns true if the partition needs no lookup, permission or commit, and has nothing buffered.
   [[nodiscard]] bool hasNoPendingWork() const noexcept {
     return phase == Phase::Fetching && permission == FetchPermission::Records && !isHeld && !awaitsTopicCheck &&
            awaitedEpoch < 0 && bufferedBytes == 0;

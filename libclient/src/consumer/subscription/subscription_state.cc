@@ -13,18 +13,18 @@ using Phase = PartitionState::Phase;
 void untie(PartitionState& state) noexcept {
   state.readFrom = {};
   state.awaitsTopicCheck = false;
-  state.interrupted.reset();
+  state.beforeIdChange.reset();
 }
 
 /// Saves the position, in case its topic id returns.
-void interrupt(PartitionState& state) {
-  if (state.hasPosition()) state.interrupted.emplace(state.log, state.position);
+void savePosition(PartitionState& state) {
+  if (state.hasPosition()) state.beforeIdChange = SavedPosition{.log = state.log, .position = state.position};
 }
 
 /// Returns true if the offset lies in the part of a deleted topic that the new topic's reader has not reached. An
 /// application can commit such an offset long after it has polled the record.
 bool isFromDeletedTopic(const PartitionState& state, std::int64_t offset) noexcept {
-  return state.interrupted && offset <= state.interrupted->second.offset && offset > state.position.offset &&
+  return state.beforeIdChange && offset <= state.beforeIdChange->position.offset && offset > state.position.offset &&
          !state.log.wasFetched(offset - 1);
 }
 
@@ -37,7 +37,7 @@ bool continuesAt(const PartitionState& state, const Position& to) noexcept {
   return state.phase == Phase::Fetching && (hasSameEpoch || !to.offsetEpoch);
 }
 
-Status exclusive(const char* wanted) {
+Status mixedSubscriptionError(const char* wanted) {
   return klamm::fail(
       ErrorCode::IllegalState,
       std::string(wanted) + ": topics, patterns and assign() are mutually exclusive; call unsubscribe() first");
@@ -48,12 +48,13 @@ Status exclusive(const char* wanted) {
 void PartitionState::tieToTopic() {
   KLAMM_CHECK(!awaitsTopicCheck);
   if (!log.topicId.isZero() && log.topicId != topicId) log = {};
-  readFrom = log.topicId = topicId;
+  readFrom = topicId;
+  log.topicId = topicId;
   log.clusterId = clusterId;
 }
 
 Status SubscriptionState::subscribe(std::set<std::string> topics) {
-  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Topics) return exclusive("subscribe");
+  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Topics) return mixedSubscriptionError("subscribe");
   type_ = SubscriptionType::Topics;
   topics_ = std::move(topics);
   markLeaving();
@@ -62,7 +63,7 @@ Status SubscriptionState::subscribe(std::set<std::string> topics) {
 }
 
 Status SubscriptionState::subscribePattern(const std::string& regex) {
-  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Pattern) return exclusive("subscribe");
+  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Pattern) return mixedSubscriptionError("subscribe");
   KLAMM_TRY_ASSIGN(TopicMatcher matches, compileTopicPattern(regex));
   pattern_ = regex;
   matches_ = std::move(matches);
@@ -73,14 +74,15 @@ Status SubscriptionState::subscribePattern(const std::string& regex) {
 }
 
 Status SubscriptionState::subscribeOnBroker(std::string regex) {
-  if (type_ != SubscriptionType::None && type_ != SubscriptionType::BrokerPattern) return exclusive("subscribe");
+  if (type_ != SubscriptionType::None && type_ != SubscriptionType::BrokerPattern)
+    return mixedSubscriptionError("subscribe");
   type_ = SubscriptionType::BrokerPattern;
   brokerPattern_ = std::move(regex);
   return {};
 }
 
 Status SubscriptionState::assignByUser(const TopicPartitions& partitions) {
-  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Assigned) return exclusive("assign");
+  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Assigned) return mixedSubscriptionError("assign");
   type_ = SubscriptionType::Assigned;
   assignByGroup(partitions);
   isNew_ = true;
@@ -164,7 +166,9 @@ void SubscriptionState::assignByGroup(const TopicPartitions& partitions) {
 void SubscriptionState::markRevoked(const TopicPartitions& partitions) noexcept {
   for (const TopicPartition& partition : partitions) {
     PartitionState* state = partitions_.edit(partition);
-    if (state != nullptr && !std::exchange(state->isRevoked, true)) refetch(*state);
+    if (state == nullptr || state->isRevoked) continue;
+    state->isRevoked = true;
+    refetch(*state);
   }
 }
 
@@ -230,8 +234,8 @@ void SubscriptionState::seek(PartitionState& state, const Position& to, bool may
   const bool isDeleted = rewinds && state.readFrom != state.topicId && !state.awaitsTopicCheck;
   if (!isDeleted)
     startAt(state, to, to.offsetEpoch.has_value());
-  else if (state.interrupted)
-    state.interrupted->second = to;
+  else if (state.beforeIdChange)
+    state.beforeIdChange->position = to;
   suspend(state);
 }
 
@@ -248,7 +252,8 @@ ResetPolicy SubscriptionState::defaultReset(const PartitionState& state) const n
 }
 
 void SubscriptionState::inherit(PartitionState& state, const PartitionState& revoked) {
-  state.topicId = state.readFrom = revoked.readFrom;
+  state.topicId = revoked.readFrom;
+  state.readFrom = revoked.readFrom;
   state.log = revoked.log;
 }
 
@@ -271,19 +276,22 @@ TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& t
   state.clusterId = clusterId;
   const Uuid before = std::exchange(state.topicId, topicId);
   if (before.isZero() || before == topicId) return TopicChange::None;
-  state.highWatermark = state.lastStableOffset = state.logStartOffset = -1;
+  state.highWatermark = -1;
+  state.lastStableOffset = -1;
+  state.logStartOffset = -1;
   state.awaitedEpoch = -1;
   state.preferredReplica = -1;
   state.awaitsTopicCheck = false;
   refetch(state);
   if (state.readFrom.isZero()) return TopicChange::Unread;
   KLAMM_CHECK(state.readFrom == state.log.topicId);
-  if (state.interrupted && state.interrupted->first.topicId == topicId) {
-    auto earlier = *std::exchange(state.interrupted, std::nullopt);
-    interrupt(state);
-    state.log = std::move(earlier.first);
+  if (state.beforeIdChange && state.beforeIdChange->log.topicId == topicId) {
+    SavedPosition earlier = std::move(*state.beforeIdChange);
+    state.beforeIdChange.reset();
+    savePosition(state);
+    state.log = std::move(earlier.log);
     state.readFrom = topicId;
-    startAt(state, earlier.second, /*validate=*/true);
+    startAt(state, earlier.position, /*validate=*/true);
     return TopicChange::Reverted;
   }
   if (state.readFrom == topicId) return TopicChange::Reverted;
@@ -293,13 +301,14 @@ TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& t
     return TopicChange::OtherCluster;
   }
   state.awaitsTopicCheck = true;
-  if (holdsResets_) suspend(state);  // shows a loop that the doubt is newer than its last poll
+  if (holdsResets_) suspend(state);  // shows a loop that the id has changed since its last poll
   return TopicChange::NeedsCheck;
 }
 
 void SubscriptionState::keepPosition(PartitionState& state) {
   std::erase(state.log.formerIds, state.topicId);
-  state.log.formerIds.push_back(std::exchange(state.log.topicId, state.topicId));
+  state.log.formerIds.push_back(state.log.topicId);
+  state.log.topicId = state.topicId;
   state.awaitsTopicCheck = false;
   state.tieToTopic();
 }
@@ -307,7 +316,7 @@ void SubscriptionState::keepPosition(PartitionState& state) {
 void SubscriptionState::startAgain(PartitionState& state) {
   KLAMM_CHECK(state.awaitsTopicCheck);
   state.awaitsTopicCheck = false;
-  interrupt(state);
+  savePosition(state);
   suspend(state);
   const bool resets = defaultReset(state).kind != ResetPolicy::Kind::None;
   requestReset(state, {resets ? ResetPolicy::Kind::Earliest : ResetPolicy::Kind::None, {}});
@@ -387,7 +396,8 @@ void SubscriptionState::holdResets(bool holds) {
 
 void SubscriptionState::noteReset(PartitionState& state) noexcept {
   state.wasReset = true;
-  state.isHeld = hasNewHold_ = holdsResets_;
+  state.isHeld = holdsResets_;
+  hasNewHold_ = holdsResets_;
 }
 
 OffsetMap SubscriptionState::heldResets() const {
@@ -404,7 +414,8 @@ void SubscriptionState::releaseResets(const OffsetMap& committed) noexcept {
     const PartitionState* held = partitions_.find(partition);
     if (held == nullptr || !held->isHeld || held->position.offset != offset.offset) continue;
     PartitionState& state = partitions_.mark(*held);
-    state.wasReset = state.isHeld = false;
+    state.wasReset = false;
+    state.isHeld = false;
     suspend(state);  // so that the next poll starts its fetch
   }
 }

@@ -64,7 +64,7 @@ class SubscriptionState {
   Status assignByUser(const TopicPartitions& partitions);
   void unsubscribe();
 
-  /// Raises the demand of all partitions. Returns true if that gives the I/O thread something to do.
+  /// Raises the permission of all partitions. Returns true if that gives the I/O thread something to do.
   bool permit(FetchPermission level) noexcept;
   /// Stops requests for this partition until the next permit().
   void suspend(PartitionState& state) noexcept;
@@ -90,7 +90,7 @@ class SubscriptionState {
 
   [[nodiscard]] AssignedPartitions& partitions() noexcept { return partitions_; }
   [[nodiscard]] const AssignedPartitions& partitions() const noexcept { return partitions_; }
-  /// Marks every partition, and lets the next poll() raise any demand that is missing.
+  /// Marks every partition, and lets the next poll() grant any permission that is missing.
   void markAll() noexcept;
 
   /// Returns auto.offset.reset, unless alwaysResetToEarliest() has replaced it for the partition's topic.
@@ -117,9 +117,9 @@ class SubscriptionState {
   void awaitEpoch(const TopicPartition& partition, std::int32_t epoch);
   /// Takes the topic's id from new metadata.
   TopicChange topicChanged(PartitionState& state, const Uuid& topicId, const std::string& clusterId);
-  /// Ends the doubt: the position is valid under the new id.
+  /// Ends the topic check: the position is valid under the new id.
   static void keepPosition(PartitionState& state);
-  /// Ends the doubt: requests a reset to the start, or to nowhere if auto.offset.reset is none.
+  /// Ends the topic check: requests a reset to the start, or to nowhere if auto.offset.reset is none.
   void startAgain(PartitionState& state);
   /// Judges an offset that was read under `readFrom`. `topicId` is from the current metadata, and may be zero. If the
   /// offset is valid, updates `readFrom` to the id that the commit must name.
@@ -143,8 +143,12 @@ class SubscriptionState {
 
   /// Limits the bytes of each partition in the next fetches, or to one batch if that is larger. 0 stops fetching.
   /// Returns true if fetching starts again.
-  bool setFetchLimit(std::int32_t bytes) noexcept { return std::exchange(fetchLimit_, bytes) == 0 && bytes > 0; }
-  /// Returns nothing unless the application grants room.
+  bool setFetchLimit(std::int32_t bytes) noexcept {
+    const bool wasStopped = fetchLimit_ == 0;
+    fetchLimit_ = bytes;
+    return wasStopped && bytes > 0;
+  }
+  /// Returns nothing until setFetchLimit() is called.
   [[nodiscard]] std::optional<std::int32_t> fetchLimit() const noexcept { return fetchLimit_; }
 
   /// Returns the positions to commit.
