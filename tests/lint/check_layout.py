@@ -16,6 +16,7 @@ import standard_headers
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCT = ["libclient/src", "broker-ref/src", "tools", "bindings/c/src"]
 PYTHON = ROOT / "bindings" / "python"
+GENERATED_MODULES = {"_c", "_native"}  # the build makes them
 # A definition starts in the first column. Its name is the first thing that a parenthesis follows.
 MEMBER_DEFINITION = re.compile(r"^(?:[\w\[][^\n(=]*?[ *&])?((?:[A-Z]\w*::)+)~?\w+\(", re.M)
 NAMESPACE = re.compile(r"^namespace ([\w:]+)", re.M)
@@ -66,8 +67,7 @@ def imported_files(path):
             base = path.parents[node.level - 1] if node.level else PYTHON
             source = base.joinpath(*(node.module or "").split("."))
             for alias in node.names:
-                is_extension = alias.name == "_native"
-                if not is_extension:
+                if alias.name not in GENERATED_MODULES:
                     yield module_file(source / alias.name) or module_file(source)
 
 
