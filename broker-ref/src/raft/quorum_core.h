@@ -202,10 +202,6 @@ class QuorumCore {
   void becomeLeader(TimePoint now);
   void becomeFollower(const Leadership& leadership, TimePoint now);
   void becomeResigned(TimePoint now);
-  /// Returns a random time between one and two election timeouts after `now`.
-  [[nodiscard]] TimePoint electionDeadline(TimePoint now);
-  /// Sets retryAt_, with a delay that grows with each attempt.
-  void scheduleRetry(TimePoint now);
   void onProspectiveTimeout(TimePoint now);
   void onFetchTimeout(TimePoint now);
   void waitForElection(TimePoint until, TimePoint now);
@@ -221,6 +217,10 @@ class QuorumCore {
   [[nodiscard]] bool mayGrant(const VoteRequest& request) const;
   void requestVotes(TimePoint now);
   void countVotes(TimePoint now);
+  /// Returns a random time between one and two election timeouts after `now`.
+  [[nodiscard]] TimePoint electionDeadline(TimePoint now);
+  /// Sets retryAt_, with a delay that grows with each attempt.
+  void scheduleRetry(TimePoint now);
   [[nodiscard]] bool isMajority(std::size_t count) const;
   [[nodiscard]] Duration randomUpTo(Duration limit) {
     return Duration(static_cast<Duration::rep>(random_.below(static_cast<std::uint64_t>(limit.count()) + 1)));

@@ -46,7 +46,10 @@ Status RaftDriver::start() {
   // If the previous process was killed, its unsynced changes are readable but not durable, so sync them first. A sole
   // voter can skip the first sync, since no other node relies on its state.
   const bool isSoleStaticVoter = core_.isSoleVoter() && !core_.voterSet().isDynamic();
-  if (!isSoleStaticVoter) KLAMM_TRY(log_.syncTruncation()());
+  if (!isSoleStaticVoter) {
+    auto syncJob = log_.syncTruncation();
+    KLAMM_TRY(syncJob());
+  }
   // The files of an empty log are synced below, together with the first records.
   if (!isSoleStaticVoter || log_.end().offset > 0) KLAMM_TRY(log_.syncNow());
   Error failure;
@@ -351,8 +354,8 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
 
 bool RaftDriver::respond(WaitingFetch& fetch) {
   FetchResponse response = core_.onFetch(fetch.request, fetch.arrived);
-  const bool hasNoRecords = response.error != ErrorCode::None || response.snapshot || response.diverging;
-  if (!hasNoRecords && log_.end().offset > fetch.request.end.offset) {
+  const bool isRejected = response.error != ErrorCode::None || response.snapshot || response.diverging;
+  if (!isRejected && log_.end().offset > fetch.request.end.offset) {
     auto records = log_.read(fetch.request.end.offset, fetch.maxBytes);
     if (!records) {
       response.error = ErrorCode::KafkaStorageError;
@@ -361,7 +364,7 @@ bool RaftDriver::respond(WaitingFetch& fetch) {
     }
   }
   const bool hasUpdate =
-      hasNoRecords || !response.records.empty() || response.highWatermark > fetch.request.highWatermark;
+      isRejected || !response.records.empty() || response.highWatermark > fetch.request.highWatermark;
   if (!hasUpdate && options_.loop->now() < fetch.until) return false;
   steps_.emplace_back([done = std::move(fetch.done), response = std::move(response)] { done(response); });
   return true;
