@@ -81,7 +81,7 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
 
 }  // namespace
 
-/// Member order matters: the parts are built in this order and destroyed in reverse.
+/// Member order matters: the components are built in this order and destroyed in reverse.
 struct Broker::Components {
   explicit Components(const BrokerOptions& options)
       : options(options),
@@ -147,11 +147,11 @@ Result<std::unique_ptr<server::Server>> Broker::Components::bind(std::vector<ser
                                                                  const server::HandlerTable& table,
                                                                  BrokerContext*& broker) {
   if (listeners.empty()) return std::unique_ptr<server::Server>();
-  KLAMM_TRY_ASSIGN(auto how, serverOptions(options.config));
+  KLAMM_TRY_ASSIGN(auto settings, serverOptions(options.config));
   if (&broker == &controllerContext)
-    how.counts = {};  // limits for clients must not lock out the cluster's nodes
+    settings.counts = {};  // limits for clients must not lock out the cluster's nodes
   else if (options.config.isSet("controller.listener.names"))
-    how.peerListener = config::interBrokerListenerOf(options.config);
+    settings.peerListener = config::interBrokerListenerOf(options.config);
   for (server::ListenerConfig& listener : listeners)
     KLAMM_TRY(server::enableMechanisms(
         listener, options.config,
@@ -160,16 +160,16 @@ Result<std::unique_ptr<server::Server>> Broker::Components::bind(std::vector<ser
          .clock = &loop->clock(),
          .log = log}));
   for (const server::ListenerConfig& listener : listeners) certificates.add(listener.name, listener.tls);
-  how.listeners = std::move(listeners);
-  if (options.logRequests) how.requests = options.log;
+  settings.listeners = std::move(listeners);
+  if (options.logRequests) settings.requests = options.log;
   if (hook) {
-    how.servePrivate = [this, &broker](const protocol::RequestFrame& request, server::SendResponse send) {
+    settings.servePrivate = [this, &broker](const protocol::RequestFrame& request, server::SendResponse send) {
       return hook->servePrivate(*broker, request, std::move(send));
     };
   }
-  how.metrics = options.metrics;
+  settings.metrics = options.metrics;
   auto made = std::make_unique<server::Server>(*transport, table, server::runHandlersIn(broker, hook.get()),
-                                               std::move(how), log);
+                                               std::move(settings), log);
   KLAMM_TRY(made->bind());
   return made;
 }
@@ -235,76 +235,77 @@ Status Broker::open() {
   options_.config.set("node.id", std::to_string(id));
   options_.config.set("broker.id", std::to_string(id));
   components_ = std::make_unique<Components>(options_);
-  Components& parts = *components_;
+  Components& components = *components_;
   if (config::isBroker(options_.config)) {
     KLAMM_TRY_ASSIGN(auto listeners, server::listenersOf(options_.config));
-    KLAMM_TRY_ASSIGN(parts.server, parts.bind(std::move(listeners), handlers::handlerTable(), parts.context));
-    address_ = reachable(*parts.server->boundAddress(parts.server->listeners().front().name));
+    KLAMM_TRY_ASSIGN(components.server,
+                     components.bind(std::move(listeners), handlers::handlerTable(), components.context));
+    address_ = reachable(*components.server->boundAddress(components.server->listeners().front().name));
   }
   if (config::isController(options_.config)) {
     KLAMM_TRY_ASSIGN(auto listeners, server::controllerListenersOf(options_.config));
-    KLAMM_TRY_ASSIGN(parts.controllerServer,
-                     parts.bind(std::move(listeners), handlers::controllerTable(), parts.controllerContext));
+    KLAMM_TRY_ASSIGN(components.controllerServer,
+                     components.bind(std::move(listeners), handlers::controllerTable(), components.controllerContext));
   }
-  if (parts.controllerServer)
+  if (components.controllerServer)
     controllerAddress_ =
-        reachable(*parts.controllerServer->boundAddress(parts.controllerServer->listeners().front().name));
+        reachable(*components.controllerServer->boundAddress(components.controllerServer->listeners().front().name));
   return {};
 }
 
 /// Runs on the caller's thread, before the loop starts.
 Status Broker::run(const std::string& voters) {
-  Components& parts = *components_;
+  Components& components = *components_;
   if (!voters.empty()) options_.config.set("controller.quorum.voters", voters);
   std::map<std::string, std::string> hosts;
-  for (const auto& endpoint : endpointsOf(parts.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
+  for (const auto& endpoint : endpointsOf(components.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
   KLAMM_TRY_ASSIGN(auto tls, server::tlsToControllers(options_.config));
   const std::string listener = config::interBrokerListenerOf(options_.config);
   const bool hasPeers = options_.config.isSet("controller.listener.names");
   auto brokerTls = server::tlsTo(options_.config, hasPeers ? listener : std::string());
-  KLAMM_TRY_ASSIGN(auto sasl, server::saslToControllers(options_.config, parts.log));
-  auto brokerSasl = server::saslToBrokers(options_.config, hasPeers ? listener : std::string(), parts.log);
+  KLAMM_TRY_ASSIGN(auto sasl, server::saslToControllers(options_.config, components.log));
+  auto brokerSasl = server::saslToBrokers(options_.config, hasPeers ? listener : std::string(), components.log);
   // A controller only watches the brokers' ports, which also works without TLS and without a login.
-  if (!brokerTls && parts.server) return klamm::fail(brokerTls.error());
-  if (!brokerSasl && parts.server) return klamm::fail(brokerSasl.error());
-  if (tls) parts.certificates.add(config::controllerListenerNamesOf(options_.config).front(), tls);
-  parts.certificates.add(listener, brokerTls.value_or(nullptr));
+  if (!brokerTls && components.server) return klamm::fail(brokerTls.error());
+  if (!brokerSasl && components.server) return klamm::fail(brokerSasl.error());
+  if (tls) components.certificates.add(config::controllerListenerNamesOf(options_.config).front(), tls);
+  components.certificates.add(listener, brokerTls.value_or(nullptr));
   KLAMM_TRY_ASSIGN(
-      parts.node,
+      components.node,
       Node::start({.config = options_.config,
-                   .disk = *parts.disk,
-                   .worker = *parts.worker,
-                   .loop = *parts.loop,
+                   .disk = *components.disk,
+                   .worker = *components.worker,
+                   .loop = *components.loop,
                    .random = systemRandom(),
-                   .compute = parts.compute.get(),
-                   .quorumWorker = hasPeers ? parts.quorumWorker.get() : nullptr,
-                   .cleanerAt = std::bind_front(&Components::cleanerAt, &parts),
-                   .log = parts.log,
-                   .endpoints = endpointsOf(parts.server.get(), false),
+                   .compute = components.compute.get(),
+                   .quorumWorker = hasPeers ? components.quorumWorker.get() : nullptr,
+                   .cleanerAt = std::bind_front(&Components::cleanerAt, &components),
+                   .log = components.log,
+                   .endpoints = endpointsOf(components.server.get(), false),
                    .defaultHosts = std::move(hosts),
-                   .controllerEndpoints = endpointsOf(parts.controllerServer.get(), true),
+                   .controllerEndpoints = endpointsOf(components.controllerServer.get(), true),
                    .bootId = platform::bootId(),
                    .failed = [this](const Error& error) { fail(error); },
-                   .transport = parts.transport.get(),
+                   .transport = components.transport.get(),
                    .tls = std::move(tls),
                    .brokerListener = listener,
                    .brokerTls = brokerTls.value_or(nullptr),
                    .sasl = std::move(sasl),
                    .brokerSasl = brokerSasl.value_or(nullptr),
-                   .certificates = &parts.certificates,
+                   .certificates = &components.certificates,
                    .clusterId = options_.clusterId,
                    .aclsLoaded = [this] { acceptOnControllerListeners(); },
                    .caughtUp = [this] { acceptOn(*components_->server); },
                    .live = [this] { setLive(); },
                    .ages = {options_.faults.faultTable ? &options_.faults.faultTable->advances : nullptr}}));
-  parts.context = &parts.node->context();
-  parts.controllerContext = &parts.node->controllerContext();
-  KLAMM_TRY(parts.startControllerServer());
-  if (parts.server) parts.server->setAuthorizer(parts.context->authorizer);
-  if (parts.server) parts.server->setQuotas(parts.context->quotas);
-  if (parts.node->isLive()) KLAMM_TRY(parts.server->start());
-  if (parts.node->isLive() || !parts.server) setLive();
-  thread_ = startThread([parts = components_.get()] { parts->loop->run(); });
+  components.context = &components.node->context();
+  components.controllerContext = &components.node->controllerContext();
+  KLAMM_TRY(components.startControllerServer());
+  if (components.server) components.server->setAuthorizer(components.context->authorizer);
+  if (components.server) components.server->setQuotas(components.context->quotas);
+  if (components.node->isLive()) KLAMM_TRY(components.server->start());
+  if (components.node->isLive() || !components.server) setLive();
+  thread_ = startThread([components = components_.get()] { components->loop->run(); });
   return {};
 }
 
@@ -336,7 +337,7 @@ bool Broker::waitUntilLive(Duration limit) {
 /// Runs on the loop and ends its thread. The owner only has to call stop().
 void Broker::fail(const Error& error) {
   failed_ = true;
-  (void)components_->loop->post([parts = components_.get()] { parts->shutDown(); });
+  (void)components_->loop->post([components = components_.get()] { components->shutDown(); });
   if (options_.failed) options_.failed(error);
 }
 
@@ -378,10 +379,10 @@ bool Broker::isPaused() {
 }
 
 void Broker::readMetrics(std::function<void(NodeMetrics)> done) {
-  (void)components_->loop->post([parts = components_.get(), done = std::move(done)] {
-    if (parts->stopping) return;
-    readNodeMetrics(*parts->controllerContext, [parts, done](NodeMetrics state) {
-      for (const auto* server : {parts->server.get(), parts->controllerServer.get()})
+  (void)components_->loop->post([components = components_.get(), done = std::move(done)] {
+    if (components->stopping) return;
+    readNodeMetrics(*components->controllerContext, [components, done](NodeMetrics state) {
+      for (const auto* server : {components->server.get(), components->controllerServer.get()})
         if (server != nullptr) state.connections += server->connectionCount();
       done(std::move(state));
     });
@@ -394,17 +395,17 @@ Status Broker::stop(bool handsOver) {
   components_->isEnding = true;
   resume();
   if (thread_.joinable()) {
-    (void)components_->loop->post([parts = components_.get(), handsOver] {
-      parts->handsOver = handsOver;
-      parts->shutDown();
+    (void)components_->loop->post([components = components_.get(), handsOver] {
+      components->handsOver = handsOver;
+      components->shutDown();
     });
   }
   endLoop();
-  Components& parts = *components_;
-  parts.server.reset();
-  parts.controllerServer.reset();
-  parts.endWorkers();
-  const Status closed = parts.node->closeLogs();
+  Components& components = *components_;
+  components.server.reset();
+  components.controllerServer.reset();
+  components.endWorkers();
+  const Status closed = components.node->closeLogs();
   components_.reset();
   return closed;
 }

@@ -75,8 +75,8 @@ std::string clientPage(const std::string& what, ClientKind kind, const std::stri
 }
 
 std::string actsText(const broker::config::ConfigRow& key) {
-  static constexpr const char* kActs[] = {"yes", "at startup", "not yet", "not needed", "rejected"};
-  return kActs[static_cast<std::size_t>(key.acts)];
+  static constexpr const char* kSupport[] = {"yes", "at startup", "not yet", "not needed", "rejected"};
+  return kSupport[static_cast<std::size_t>(key.support)];
 }
 
 std::string brokerPage() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the `acts` column of the broker's config.def against the code. The broker's warnings depend on that column.
+"""Checks the `support` column of the broker's config.def against the code. The broker's warnings depend on that column.
 
 A key has an effect if the code names it, or if it is the synonym of a topic key that has one. A dynamic value has an
 effect only through such a synonym, if the code asks a ConfigView for the key, or if it belongs to a key store.
@@ -39,14 +39,14 @@ def main():
     dynamic |= set(re.findall(r'(?:brokerConfig|brokerNumber|brokerReal)\("([^"]+)"\)', code))
     dynamic |= set(re.findall(r'"(ssl\.[\w.]+)"', (SOURCES / "config" / "store_keys.h").read_text()))
     problems = []
-    for kind, name, acts, update in rows:
+    for kind, name, support, update in rows:
         expected = ["NotYet", "NotNeeded", "Rejected"]
         if kind == "BROKER" and name in dynamic:
             expected = ["Yes"]
         elif name in read:
             expected = ["Yes" if kind != "BROKER" or update == "ReadOnly" else "FileOnly"]
-        if acts not in expected:
-            problems.append(f"config.def: {name} is marked {acts}, but the code suggests {' or '.join(expected)}")
+        if support not in expected:
+            problems.append(f"config.def: {name} is marked {support}, but the code suggests {' or '.join(expected)}")
     print("\n".join([*problems, f"configuration keys: {len(rows)} rows, {len(problems)} problems"]))
     sys.exit(1 if problems else 0)
 

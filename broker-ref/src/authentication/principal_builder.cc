@@ -12,7 +12,7 @@
 namespace klamm::broker::authentication {
 
 /// Text with references to numbered values, as in "$1@$0".
-struct Template {
+struct TextTemplate {
   struct Piece {
     std::string text = {};
     std::optional<std::size_t> value = {};  ///< follows the text
@@ -35,10 +35,10 @@ struct Template {
 
 struct MappingRule {
   std::size_t components = 0;        ///< Kerberos: the parts of the name before the realm
-  Template format = {};              ///< Kerberos: builds the text that the rest of the rule works on
+  TextTemplate format = {};          ///< Kerberos: builds the text that the rest of the rule works on
   std::shared_ptr<RE2> filter = {};  ///< must match the whole text, if set
   std::shared_ptr<RE2> from = {};    ///< what to replace, if set
-  Template to = {};
+  TextTemplate to = {};
   bool replacesAll = false;
   std::string letterCase = {};  ///< "L", "U" or empty
 };
@@ -62,10 +62,10 @@ using RulePointer = std::shared_ptr<const MappingRule>;
 }
 
 /// Parses the replacement of Java's String.replaceAll(): $1, ${name}, and a backslash before a literal character.
-[[nodiscard]] Result<Template> parseReplacement(std::string_view text, const RE2& pattern) {
+[[nodiscard]] Result<TextTemplate> parseReplacement(std::string_view text, const RE2& pattern) {
   const auto groups = static_cast<std::size_t>(pattern.NumberOfCapturingGroups());
   const auto noGroup = fail(ErrorCode::InvalidConfig, fmt::format("{} refers to a group that its pattern lacks", text));
-  Template result;
+  TextTemplate result;
   for (std::size_t at = 0; at < text.size();) {
     const char c = text[at];
     ++at;
@@ -95,8 +95,8 @@ using RulePointer = std::shared_ptr<const MappingRule>;
 }
 
 /// Parses a Kerberos rule's format, in which $0 is the realm and $1 the first component.
-[[nodiscard]] Result<Template> parseFormat(std::string_view text, std::size_t components) {
-  Template result;
+[[nodiscard]] Result<TextTemplate> parseFormat(std::string_view text, std::size_t components) {
+  TextTemplate result;
   for (std::size_t at = 0; at < text.size();) {
     const char c = text[at];
     ++at;

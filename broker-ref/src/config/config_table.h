@@ -19,7 +19,7 @@ using klamm::ConfigType;
 using klamm::plainValue;
 
 /// What Klamm does with a key.
-enum class Acts : std::uint8_t {
+enum class Support : std::uint8_t {
   Yes,        ///< implemented
   FileOnly,   ///< implemented, but a dynamic value has no effect
   NotYet,     ///< accepted, stored and described, but has no effect yet; the log says so
@@ -32,7 +32,7 @@ enum class Update : std::uint8_t { ReadOnly, PerBroker, Cluster };
 
 /// A broker key or a topic key. Threading: immutable.
 struct ConfigRow : ConfigSpec {
-  Acts acts = Acts::NotYet;
+  Support support = Support::NotYet;
   Update update = Update::ReadOnly;
   std::string_view synonym = {};  ///< for a topic key: the broker key that provides its default
 };
@@ -41,17 +41,17 @@ namespace detail {
 using namespace config_ranges;
 
 inline constexpr ConfigRow kBrokerRows[] = {
-#define KLAMM_BROKER(name, type, defaultValue, range, acts, update, doc) \
-  {{name, ConfigType::type, defaultValue, range, doc}, Acts::acts, Update::update, {}},
-#define KLAMM_TOPIC(name, type, defaultValue, range, acts, synonym, doc)
+#define KLAMM_BROKER(name, type, defaultValue, range, support, update, doc) \
+  {{name, ConfigType::type, defaultValue, range, doc}, Support::support, Update::update, {}},
+#define KLAMM_TOPIC(name, type, defaultValue, range, support, synonym, doc)
 #include "config/config.def"
 #undef KLAMM_BROKER
 #undef KLAMM_TOPIC
 };
 inline constexpr ConfigRow kTopicRows[] = {
-#define KLAMM_BROKER(name, type, defaultValue, range, acts, update, doc)
-#define KLAMM_TOPIC(name, type, defaultValue, range, acts, synonym, doc) \
-  {{name, ConfigType::type, defaultValue, range, doc}, Acts::acts, Update::Cluster, synonym},
+#define KLAMM_BROKER(name, type, defaultValue, range, support, update, doc)
+#define KLAMM_TOPIC(name, type, defaultValue, range, support, synonym, doc) \
+  {{name, ConfigType::type, defaultValue, range, doc}, Support::support, Update::Cluster, synonym},
 #include "config/config.def"
 #undef KLAMM_BROKER
 #undef KLAMM_TOPIC

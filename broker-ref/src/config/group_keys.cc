@@ -15,8 +15,8 @@ using namespace config_ranges;
 using Settings = std::map<std::string, std::string, std::less<>>;
 
 constexpr ConfigRow kGroupRows[] = {
-#define KLAMM_GROUP(name, type, defaultValue, range, acts, synonym, doc) \
-  {{name, ConfigType::type, defaultValue, range, doc}, Acts::acts, Update::Cluster, synonym},
+#define KLAMM_GROUP(name, type, defaultValue, range, support, synonym, doc) \
+  {{name, ConfigType::type, defaultValue, range, doc}, Support::support, Update::Cluster, synonym},
 #include "config/group_keys.def"
 #undef KLAMM_GROUP
 };

@@ -94,9 +94,9 @@ using Protocols = std::map<std::string, std::string>;
 
 [[nodiscard]] bool isIgnored(const ConfigRow& row, const ScopedKey& scoped, std::string_view value,
                              const Protocols& protocols) {
-  if (value.empty() || row.acts == Acts::NotNeeded) return false;
-  if (row.acts == Acts::Rejected) return !isStandard(row, value);
-  return row.acts == Acts::NotYet || !applies(scoped, protocols) || !isReadInScope(scoped);
+  if (value.empty() || row.support == Support::NotNeeded) return false;
+  if (row.support == Support::Rejected) return !isStandard(row, value);
+  return row.support == Support::NotYet || !applies(scoped, protocols) || !isReadInScope(scoped);
 }
 
 }  // namespace
@@ -107,7 +107,7 @@ Status checkSecurity(const BrokerConfig& config) {
   for (const auto& [key, value] : config.entries()) {
     const ScopedKey scoped = scopeOf(key);
     const ConfigRow* row = findBrokerRow(scoped.key);
-    if (row == nullptr || row->acts != Acts::Rejected || isStandard(*row, value) || !applies(scoped, protocols))
+    if (row == nullptr || row->support != Support::Rejected || isStandard(*row, value) || !applies(scoped, protocols))
       continue;
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("{}={} is not supported yet, and would not protect the cluster. To run without this "
@@ -140,7 +140,7 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
       ignored.push_back(key);
     } else if (isForControllers(key) && !isController(config)) {
       warnings.push_back(fmt::format("{} has no effect without the controller role: set it on the controllers", key));
-    } else if (isForBrokers(key) && row->acts != Acts::NotNeeded && !isBroker(config)) {
+    } else if (isForBrokers(key) && row->support != Support::NotNeeded && !isBroker(config)) {
       warnings.push_back(fmt::format("{} has no effect without the broker role: set it on the brokers", key));
     }
   }
@@ -149,7 +149,7 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
 
 bool isUnsupportedProtection(std::string_view key) {
   const ConfigRow* row = findBrokerRow(scopeOf(key).key);
-  return row != nullptr && row->acts == Acts::Rejected;
+  return row != nullptr && row->support == Support::Rejected;
 }
 
 bool isSecurityKey(std::string_view key) {
@@ -161,18 +161,18 @@ bool isSecurityKey(std::string_view key) {
 
 bool isIgnoredTopicKey(std::string_view key) {
   const ConfigRow* row = findTopicRow(key);
-  return row == nullptr || row->acts == Acts::NotYet;
+  return row == nullptr || row->support == Support::NotYet;
 }
 
 bool isIgnoredGroupKey(std::string_view key) {
   const ConfigRow* row = findGroupRow(key);
-  return row == nullptr || row->acts == Acts::NotYet;
+  return row == nullptr || row->support == Support::NotYet;
 }
 
 bool isIgnoredDynamicKey(std::string_view key) {
   if (isStoreKey(key)) return !isReloadableKey(key);
   const ConfigRow* row = findAnyBrokerRow(key);
-  return row == nullptr || row->name != key || (row->acts != Acts::Yes && row->acts != Acts::NotNeeded);
+  return row == nullptr || row->name != key || (row->support != Support::Yes && row->support != Support::NotNeeded);
 }
 
 }  // namespace klamm::broker::config

@@ -5,19 +5,20 @@
 
 namespace klamm::broker::config {
 
-[[nodiscard]] constexpr ConfigRow rateRow(std::string_view name, Acts acts, std::string_view doc) {
+[[nodiscard]] constexpr ConfigRow rateRow(std::string_view name, Support support, std::string_view doc) {
   return {
       {.name = name, .type = ConfigType::Long, .defaultValue = nullptr, .range = config_ranges::atLeast(0), .doc = doc},
-      acts,
+      support,
       Update::Cluster,
       {}};
 }
 
 /// Sorted by name.
 inline constexpr ConfigRow kThrottleRates[] = {
-    rateRow("follower.replication.throttled.rate", Acts::Yes, "Bytes per second that throttled followers may fetch."),
-    rateRow("leader.replication.throttled.rate", Acts::Yes, "Bytes per second that throttled leaders may send."),
-    rateRow("replica.alter.log.dirs.io.max.bytes.per.second", Acts::NotYet,
+    rateRow("follower.replication.throttled.rate", Support::Yes,
+            "Bytes per second that throttled followers may fetch."),
+    rateRow("leader.replication.throttled.rate", Support::Yes, "Bytes per second that throttled leaders may send."),
+    rateRow("replica.alter.log.dirs.io.max.bytes.per.second", Support::NotYet,
             "Bytes per second for moves between log directories."),
 };
 

@@ -20,9 +20,9 @@ using Reader = Consumer<std::string, std::string>;
 constexpr Millis kRetryInterval{10};
 
 /// The client settings and the deadline of one call.
-class KitCall {
+class TestKitCall {
  public:
-  KitCall(Config config, Millis timeout) : config_(std::move(config)), timeout_(withinLimit(timeout)) {
+  TestKitCall(Config config, Millis timeout) : config_(std::move(config)), timeout_(withinLimit(timeout)) {
     throwIfError(checkTimeout(timeout));
     config_.set("client.id", std::string(faults::kInjectorClientId));
     config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
@@ -77,7 +77,7 @@ class KitCall {
   return copy;
 }
 
-[[nodiscard]] bool readsCommitted(Admin& admin, const std::string& shareGroup, const KitCall& call) {
+[[nodiscard]] bool readsCommitted(Admin& admin, const std::string& shareGroup, const TestKitCall& call) {
   const ConfigResource resource{ConfigResource::Type::Group, shareGroup};
   const auto settings = admin.describeConfigs({resource}, {.timeout = call.left()}).values.at(resource).get();
   return std::ranges::any_of(settings, [](const ConfigEntry& setting) {
@@ -87,7 +87,7 @@ class KitCall {
 
 /// Returns false if `reader` finds no record from `offset` on, and no open transaction hides any.
 [[nodiscard]] bool hasRecordsFrom(Reader& reader, Admin& admin, const TopicPartition& partition, std::int64_t offset,
-                                  const KitCall& call) {
+                                  const TestKitCall& call) {
   const auto listed = admin.listOffsets({{partition, OffsetSpec::latest()}}, {.timeout = call.left()});
   const std::int64_t end = listed.values.at(partition).get().offset;
   if (reader.endOffsets({partition}, call.left()).at(partition) < end) return true;
@@ -103,7 +103,7 @@ class KitCall {
 }  // namespace
 
 void Embedded::createTopic(const std::string& topic, const TopicOptions& options) const {
-  const KitCall call(clientConfig(), options.timeout);
+  const TestKitCall call(clientConfig(), options.timeout);
   const NewTopic created{.name = topic,
                          .partitions = options.partitions,
                          .replicationFactor = options.replicationFactor,
@@ -119,7 +119,7 @@ void Embedded::createTopic(const std::string& topic, const TopicOptions& options
 
 void Embedded::createShareGroup(const std::string& group, const std::vector<std::string>& topics,
                                 Millis timeout) const {
-  const KitCall call(clientConfig(), timeout);
+  const TestKitCall call(clientConfig(), timeout);
   TopicPartitions partitions;
   for (const std::string& topic : topics) {
     for (const auto& end : call.endOffsets(topic)) partitions.push_back(end.first);
@@ -129,7 +129,7 @@ void Embedded::createShareGroup(const std::string& group, const std::vector<std:
 }
 
 void Embedded::produce(const std::string& topic, const Values& values, const ProduceOptions& options) const {
-  const KitCall call(clientConfig(), options.timeout);
+  const TestKitCall call(clientConfig(), options.timeout);
   Config config = call.config().set("linger.ms", "0");
   for (const char* key : {"max.block.ms", "delivery.timeout.ms"}) config.set(key, std::to_string(call.left().count()));
   Producer<std::string, std::string> producer(config);
@@ -147,7 +147,7 @@ void Embedded::produce(const std::string& topic, const Values& values, const Pro
 }
 
 std::vector<StoredRecord> Embedded::records(const std::string& topic, const ReadOptions& options) const {
-  const KitCall call(clientConfig(), options.timeout);
+  const TestKitCall call(clientConfig(), options.timeout);
   auto ends = call.endOffsets(topic);
   TopicPartitions partitions;
   for (const auto& end : ends) partitions.push_back(end.first);
@@ -173,7 +173,7 @@ Values Embedded::values(const std::string& topic, const ReadOptions& options) co
 
 std::int64_t Embedded::awaitCommitted(const std::string& group, const std::string& topic, int partition,
                                       std::int64_t offset, Millis timeout) const {
-  const KitCall call(clientConfig(), timeout);
+  const TestKitCall call(clientConfig(), timeout);
   Admin admin(call.config());
   while (true) {
     const OffsetMap offsets =
@@ -188,7 +188,7 @@ std::int64_t Embedded::awaitCommitted(const std::string& group, const std::strin
 }
 
 void Embedded::awaitAcknowledged(const std::string& group, const std::string& topic, Millis timeout) const {
-  const KitCall call(clientConfig(), timeout);
+  const TestKitCall call(clientConfig(), timeout);
   const auto ends = call.endOffsets(topic);
   Admin admin(call.config());
   Reader reader = call.reader(/*uncommitted=*/!readsCommitted(admin, group, call));

@@ -226,8 +226,9 @@ Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoin
     const NodeState state = nodes.state(slot);
     if (state == NodeState::Starting && canElect)
       return fail(ErrorCode::NetworkException, fmt::format("node {} has not joined the cluster", faultTable.ids[slot]));
-    const Presence absence = state == NodeState::Stopped && canElect ? Presence::FailingOver : Presence::Away;
-    faultTable.presence[slot] = state == NodeState::Serving ? Presence::Serving : absence;
+    const NodeAvailability notServing =
+        state == NodeState::Stopped && canElect ? NodeAvailability::FailingOver : NodeAvailability::Unavailable;
+    faultTable.availability[slot] = state == NodeState::Serving ? NodeAvailability::Serving : notServing;
   }
   std::optional<std::int32_t> previous;
   for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {

@@ -21,13 +21,13 @@ namespace {
 
 using Words = std::vector<std::string_view>;
 
-struct Row {
+struct CommandSpec {
   std::string_view syntax;
   std::string_view summary;
   [[nodiscard]] std::string_view verb() const { return syntax.substr(0, syntax.find(' ')); }
 };
 
-constexpr Row kRows[] = {
+constexpr CommandSpec kCommandSpecs[] = {
 #define KLAMM_COMMAND(method, syntax, summary) {syntax, summary},
 #include "faults/commands.def"
 #undef KLAMM_COMMAND
@@ -135,14 +135,15 @@ template <class Field, class Value>
 }
 
 [[nodiscard]] Result<Command> parseCommand(const Words& words, const FaultTable& faultTable) {
-  const Row* row = std::find_if(std::begin(kRows), std::end(kRows), [&](const Row& r) { return r.verb() == words[0]; });
-  if (row == std::end(kRows)) {
+  const CommandSpec* row = std::find_if(std::begin(kCommandSpecs), std::end(kCommandSpecs),
+                                        [&](const CommandSpec& r) { return r.verb() == words[0]; });
+  if (row == std::end(kCommandSpecs)) {
     Words verbs;
-    for (const Row& known : kRows) verbs.push_back(known.verb());
+    for (const CommandSpec& known : kCommandSpecs) verbs.push_back(known.verb());
     return expected(fmt::format("a command ({})", fmt::join(verbs, ", ")), words[0]);
   }
   const auto misuse = [&] { return expected(fmt::format("'{}'", row->syntax), fmt::to_string(fmt::join(words, " "))); };
-  Command command{.row = static_cast<std::size_t>(row - kRows)};
+  Command command{.row = static_cast<std::size_t>(row - kCommandSpecs)};
   Words syntax = wordsOf(row->syntax);
   std::size_t at = 1;
   for (; at < syntax.size() && !syntax[at].starts_with('['); ++at) {
@@ -191,7 +192,7 @@ Result<std::string> readScenario(const std::string& path) {
 
 std::string describeCommands() {
   std::string text;
-  for (const Row& row : kRows) text += fmt::format("{}\n    {}\n", row.syntax, row.summary);
+  for (const CommandSpec& row : kCommandSpecs) text += fmt::format("{}\n    {}\n", row.syntax, row.summary);
   return text;
 }
 

@@ -12,9 +12,9 @@ namespace klamm::broker::faults {
 namespace {
 
 /// Decides whether an access may proceed. Threading: any thread.
-class Gate {
+class DiskFaultChecker {
  public:
-  Gate(const DiskFault& fault, const std::atomic<bool>& isEnding) : fault_(fault), isEnding_(isEnding) {}
+  DiskFaultChecker(const DiskFault& fault, const std::atomic<bool>& isEnding) : fault_(fault), isEnding_(isEnding) {}
 
   void watch(log::Disk::Watcher watcher) {
     const MutexLock lock(mutex_);
@@ -54,95 +54,99 @@ class Gate {
   log::Disk::Watcher watcher_ KLAMM_GUARDED_BY(mutex_);
 };
 
-class GatedFile final : public log::File {
+class FaultyFile final : public log::File {
  public:
-  GatedFile(std::shared_ptr<log::File> real, std::string path, const Gate& gate)
-      : real_(std::move(real)), path_(std::move(path)), gate_(gate) {}
+  FaultyFile(std::shared_ptr<log::File> real, std::string path, const DiskFaultChecker& checker)
+      : real_(std::move(real)), path_(std::move(path)), checker_(checker) {}
 
   Result<std::size_t> readAt(std::uint64_t offset, std::span<std::byte> into) const override {
-    KLAMM_TRY(gate_.access(path_));
+    KLAMM_TRY(checker_.access(path_));
     return real_->readAt(offset, into);
   }
   Status writeAt(std::uint64_t offset, std::span<const BytesView> pieces) override {
-    KLAMM_TRY(gate_.write(path_));
+    KLAMM_TRY(checker_.write(path_));
     return real_->writeAt(offset, pieces);
   }
   Status truncate(std::uint64_t size) override {
-    KLAMM_TRY(gate_.access(path_));
+    KLAMM_TRY(checker_.access(path_));
     return real_->truncate(size);
   }
   Status sync() override {
-    KLAMM_TRY(gate_.sync(path_));
+    KLAMM_TRY(checker_.sync(path_));
     return real_->sync();
   }
   void reserve(std::uint64_t size) override { real_->reserve(size); }
   void releaseReserved() override { real_->releaseReserved(); }
   Result<std::uint64_t> size() const override { return real_->size(); }
-  /// Without a handle the log cannot bypass the gate with sendfile.
-  std::shared_ptr<const FileHandle> handle() const override { return gate_.isFailing() ? nullptr : real_->handle(); }
+  /// Without a handle the log cannot bypass the checker with sendfile.
+  std::shared_ptr<const FileHandle> handle() const override { return checker_.isFailing() ? nullptr : real_->handle(); }
 
  private:
   std::shared_ptr<log::File> real_;
   std::string path_;
-  const Gate& gate_;
+  const DiskFaultChecker& checker_;
 };
 
-class GatedDisk final : public log::Disk {
+class FaultyDisk final : public log::Disk {
  public:
-  GatedDisk(std::unique_ptr<log::Disk> real, const DiskFault& fault, const std::atomic<bool>& isEnding)
-      : real_(std::move(real)), gate_(fault, isEnding) {}
+  FaultyDisk(std::unique_ptr<log::Disk> real, const DiskFault& fault, const std::atomic<bool>& isEnding)
+      : real_(std::move(real)), checker_(fault, isEnding) {}
 
   void watch(Watcher watcher) override {
-    gate_.watch(watcher);
+    checker_.watch(watcher);
     real_->watch(std::move(watcher));
   }
   Result<std::shared_ptr<log::File>> open(const std::string& path, log::OpenMode mode) override {
-    KLAMM_TRY(gate_.access(path));
+    KLAMM_TRY(checker_.access(path));
     KLAMM_TRY_ASSIGN(auto file, real_->open(path, mode));
-    return std::make_shared<GatedFile>(std::move(file), path, gate_);
+    return std::make_shared<FaultyFile>(std::move(file), path, checker_);
   }
   Status replace(const std::string& path, BytesView content) override {
-    KLAMM_TRY(gate_.write(path));
+    KLAMM_TRY(checker_.write(path));
     return real_->replace(path, content);
   }
   Status sync(std::span<const std::string> paths) override {
-    if (!paths.empty()) KLAMM_TRY(gate_.sync(paths.front()));
+    if (!paths.empty()) KLAMM_TRY(checker_.sync(paths.front()));
     return real_->sync(paths);
   }
   Status rename(const std::string& from, const std::string& to) override {
-    KLAMM_TRY(gate_.access(from));
+    KLAMM_TRY(checker_.access(from));
     return real_->rename(from, to);
   }
-  Status remove(const std::string& path) override { return pass(&Disk::remove, path); }
-  Status removeAll(const std::string& path) override { return pass(&Disk::removeAll, path); }
-  Status createDirectory(const std::string& path) override { return pass(&Disk::createDirectory, path); }
-  Result<std::vector<log::DirectoryEntry>> list(const std::string& path) override { return pass(&Disk::list, path); }
-  Result<bool> exists(const std::string& path) override { return pass(&Disk::exists, path); }
+  Status remove(const std::string& path) override { return checkAndCall(&Disk::remove, path); }
+  Status removeAll(const std::string& path) override { return checkAndCall(&Disk::removeAll, path); }
+  Status createDirectory(const std::string& path) override { return checkAndCall(&Disk::createDirectory, path); }
+  Result<std::vector<log::DirectoryEntry>> list(const std::string& path) override {
+    return checkAndCall(&Disk::list, path);
+  }
+  Result<bool> exists(const std::string& path) override { return checkAndCall(&Disk::exists, path); }
   Result<std::int64_t> modificationTime(const std::string& path) override {
-    return pass(&Disk::modificationTime, path);
+    return checkAndCall(&Disk::modificationTime, path);
   }
   Status setModificationTime(const std::string& path, std::int64_t millis) override {
-    KLAMM_TRY(gate_.access(path));
+    KLAMM_TRY(checker_.access(path));
     return real_->setModificationTime(path, millis);
   }
-  Result<std::unique_ptr<log::DirectoryLock>> lock(const std::string& path) override { return pass(&Disk::lock, path); }
+  Result<std::unique_ptr<log::DirectoryLock>> lock(const std::string& path) override {
+    return checkAndCall(&Disk::lock, path);
+  }
 
  private:
   template <class Outcome>
-  Outcome pass(Outcome (Disk::*call)(const std::string&), const std::string& path) {
-    KLAMM_TRY(gate_.access(path));
+  Outcome checkAndCall(Outcome (Disk::*call)(const std::string&), const std::string& path) {
+    KLAMM_TRY(checker_.access(path));
     return (*real_.*call)(path);
   }
 
   std::unique_ptr<log::Disk> real_;
-  Gate gate_;
+  DiskFaultChecker checker_;
 };
 
 }  // namespace
 
 std::unique_ptr<log::Disk> withDiskFaults(std::unique_ptr<log::Disk> disk, FaultContext node,
                                           const std::atomic<bool>& isEnding) {
-  return std::make_unique<GatedDisk>(std::move(disk), node.faultTable->disks[node.slot], isEnding);
+  return std::make_unique<FaultyDisk>(std::move(disk), node.faultTable->disks[node.slot], isEnding);
 }
 
 }  // namespace klamm::broker::faults

@@ -28,48 +28,48 @@ using protocol::Field;
 }
 
 /// The identifying fields of a struct and of each entry in its first list.
-struct Outline {
+struct EntryKeys {
   std::optional<std::string> name;
   Uuid topicId = {};
   std::int64_t partition = 0;
   std::int64_t resourceType = 0;
   std::int64_t producerId = -1;
   bool hasErrorCode = false;
-  std::vector<Outline> entries;
+  std::vector<EntryKeys> entries;
 };
 
-class OutlineReader final : public protocol::ConstVisitor {
+class EntryKeysReader final : public protocol::ConstVisitor {
  public:
-  [[nodiscard]] static Outline read(protocol::ConstStruct value, std::int16_t version) {
-    OutlineReader reader(version);
+  [[nodiscard]] static EntryKeys read(protocol::ConstStruct value, std::int16_t version) {
+    EntryKeysReader reader(version);
     value.ops->read(value.object, reader);
-    return std::move(reader.outline_);
+    return std::move(reader.keys_);
   }
 
  private:
-  explicit OutlineReader(std::int16_t version) : version_(version) {}
+  explicit EntryKeysReader(std::int16_t version) : version_(version) {}
 
   void number(const Field& field, protocol::NumberKind, std::int64_t value) override {
     if (!field.versions.contains(version_)) return;
-    if (isPartition(field)) outline_.partition = value;
-    if (field.name == "resourceType") outline_.resourceType = value;
-    if (field.name == "producerId") outline_.producerId = value;
-    if (isErrorCode(field)) outline_.hasErrorCode = true;
+    if (isPartition(field)) keys_.partition = value;
+    if (field.name == "resourceType") keys_.resourceType = value;
+    if (field.name == "producerId") keys_.producerId = value;
+    if (isErrorCode(field)) keys_.hasErrorCode = true;
   }
   void uuid(const Field& field, const Uuid& value) override {
-    if (field.name == "topicId") outline_.topicId = value;
+    if (field.name == "topicId") keys_.topicId = value;
   }
   void text(const Field& field, const std::string* value) override {
-    if (value != nullptr && isName(field)) outline_.name = *value;
+    if (value != nullptr && isName(field)) keys_.name = *value;
   }
   void array(const Field& field, const protocol::ConstArray* list) override {
     if (!field.versions.contains(version_) || hasList_) return;
     hasList_ = true;
     if (list == nullptr) return;
     for (std::size_t i = 0; i < list->size; ++i) {
-      OutlineReader entry(version_);
+      EntryKeysReader entry(version_);
       list->element(static_cast<const std::byte*>(list->first) + i * list->stride, entry);
-      outline_.entries.push_back(std::move(entry.outline_));
+      keys_.entries.push_back(std::move(entry.keys_));
     }
   }
   void structure(const Field& field, const protocol::ConstStruct* value) override {
@@ -80,19 +80,19 @@ class OutlineReader final : public protocol::ConstVisitor {
   void records(const Field&, const BufferChain*) override {}
 
   std::int16_t version_;
-  Outline outline_;
+  EntryKeys keys_;
   bool hasList_ = false;
 };
 
 /// Writes the struct of the response that corresponds to `requested`.
 class ErrorWriter final : public protocol::Visitor {
  public:
-  ErrorWriter(const Outline& requested, std::int16_t version, ErrorCode error)
+  ErrorWriter(const EntryKeys& requested, std::int16_t version, ErrorCode error)
       : requested_(requested), version_(version), error_(error) {}
 
   /// Returns whether the error was stored in `value` or in a struct nested in it.
   bool write(protocol::MutableStruct value, bool prefersEntries) {
-    takesError_ = !prefersEntries && OutlineReader::read({value.object, value.ops}, version_).hasErrorCode;
+    takesError_ = !prefersEntries && EntryKeysReader::read({value.object, value.ops}, version_).hasErrorCode;
     isStored_ = takesError_;
     value.ops->write(value.object, *this);
     return isStored_;
@@ -140,7 +140,7 @@ class ErrorWriter final : public protocol::Visitor {
   void bytes(const Field&, Buffer&) override {}
   void nullableBytes(const Field&, std::optional<Buffer>&) override {}
 
-  const Outline& requested_;
+  const EntryKeys& requested_;
   std::int16_t version_;
   ErrorCode error_;
   bool takesError_ = false;
@@ -158,10 +158,10 @@ bool concernsWholeRequest(ErrorCode error) noexcept {
 
 bool fillErrorResponse(protocol::ConstMessage request, protocol::MutableMessage response, std::int16_t version,
                        ErrorCode error) {
-  Outline requested = OutlineReader::read({request.object, request.info->ops}, version);
+  EntryKeys requested = EntryKeysReader::read({request.object, request.info->ops}, version);
   const auto api = static_cast<protocol::ApiKey>(request.info->key);
   if (api == protocol::ApiKey::AlterReplicaLogDirs) {  // only the request groups its topics by directory
-    for (const Outline& directory : std::exchange(requested.entries, {}))
+    for (const EntryKeys& directory : std::exchange(requested.entries, {}))
       requested.entries.insert(requested.entries.end(), directory.entries.begin(), directory.entries.end());
   }
   const bool prefersEntries =

@@ -61,17 +61,18 @@ void ExpirationRunner::catchUp(BrokerContext& broker) {
   if (advances != checkedAdvances_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
 }
 
-Presence ExpirationRunner::presenceOf(std::int32_t nodeId) const {
+NodeAvailability ExpirationRunner::availabilityOf(std::int32_t nodeId) const {
   const std::optional<Slot> slot = faultTable_.slotOf(nodeId);
-  return slot ? faultTable_.presence[*slot].load() : Presence::Away;
+  return slot ? faultTable_.availability[*slot].load() : NodeAvailability::Unavailable;
 }
 
 Status ExpirationRunner::checkLeaders(BrokerContext& broker) const {
-  const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
+  const auto serves = [this](std::int32_t id) { return availabilityOf(id) == NodeAvailability::Serving; };
   for (const auto& topic : broker.image->topics()) {
     TopicPartition name{topic->name, 0};
     for (const image::PartitionImage& state : topic->partitions) {
-      const bool isMoving = presenceOf(state.leader) == Presence::FailingOver && std::ranges::any_of(state.isr, serves);
+      const bool isMoving =
+          availabilityOf(state.leader) == NodeAvailability::FailingOver && std::ranges::any_of(state.isr, serves);
       const auto* own = broker.replicas.find(name);
       const bool isNew =
           isNewLeader(own) && state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
@@ -85,7 +86,7 @@ Status ExpirationRunner::checkLeaders(BrokerContext& broker) const {
 bool ExpirationRunner::waitsForNode(const BrokerContext& broker, const TopicPartition& name) const {
   const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
   if (state == nullptr) return false;
-  const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
+  const auto serves = [this](std::int32_t id) { return availabilityOf(id) == NodeAvailability::Serving; };
   if (!serves(state->leader)) return true;
   const controller::ConfigView view(broker.config, *broker.image, broker.nodeId);
   const std::int64_t configured = view.topicNumber("min.insync.replicas", broker.image->topicConfigs(name.topic));
@@ -95,7 +96,7 @@ bool ExpirationRunner::waitsForNode(const BrokerContext& broker, const TopicPart
 
 Status ExpirationRunner::endTransactions(BrokerContext& broker) const {
   KLAMM_TRY(checkLeaders(broker));
-  const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
+  const auto serves = [this](std::int32_t id) { return availabilityOf(id) == NodeAvailability::Serving; };
   const auto takesMarkers = [&](const TopicPartition& name) {
     const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
     return state == nullptr || serves(state->leader);
@@ -119,11 +120,11 @@ void ExpirationRunner::startChecks(BrokerContext& broker) {
   }
   for (const auto& hosted : broker.groups.shards().hostedShards())
     broker.groups.shards().run(*hosted.runtime, &coordinator::GroupShard::restartExpiry);
-  dueOutcomes_.clear();
+  pendingShareWrites_.clear();
   for (auto& [groupId, group] : broker.shares->sessions()) {
     group.refresh();
     for (const auto& [id, partition] : group.partitions())
-      dueOutcomes_.push_back({.partition = partition, .lastChange = partition->lastChange()});
+      pendingShareWrites_.push_back({.partition = partition, .lastChange = partition->lastChange()});
   }
   dirtyEnds_.clear();
   TopicPartition name;
@@ -148,7 +149,7 @@ Status ExpirationRunner::finishChecks(BrokerContext& broker) const {
         broker.cleaner->skipBackoffIfDue(*partition))
       return unfinished(fmt::format("partition {} is still being compacted", name.toString()));
   }
-  for (const DueOutcomes& due : dueOutcomes_) {
+  for (const PendingShareWrites& due : pendingShareWrites_) {
     const auto partition = due.partition.lock();
     const auto awaited = partition ? partition->awaitedPartition(due.lastChange) : std::nullopt;
     if (awaited && !waitsForNode(broker, *awaited))

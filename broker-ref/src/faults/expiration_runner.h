@@ -25,7 +25,7 @@ class ExpirationRunner {
  public:
   explicit ExpirationRunner(const FaultTable& faultTable) : faultTable_(faultTable) {}
 
-  /// Runs the checks if this node has missed a jump, or may lead a partition whose former leader has.
+  /// Runs the checks if this node has missed an advance, or may lead a partition whose former leader has.
   void catchUp(BrokerContext& broker);
   /// Aborts the transactions that have timed out. Done when the markers of all that are ending have been written.
   [[nodiscard]] Status endTransactions(BrokerContext& broker) const;
@@ -36,12 +36,12 @@ class ExpirationRunner {
 
  private:
   /// A share partition's outcomes at the time of the checks. Later ones must not prolong the wait.
-  struct DueOutcomes {
+  struct PendingShareWrites {
     std::weak_ptr<const share::SharePartitionDriver> partition = {};
     std::uint64_t lastChange = 0;
   };
 
-  [[nodiscard]] Presence presenceOf(std::int32_t nodeId) const;
+  [[nodiscard]] NodeAvailability availabilityOf(std::int32_t nodeId) const;
   /// Fails while a partition is about to get a working leader.
   [[nodiscard]] Status checkLeaders(BrokerContext& broker) const;
   /// Returns true if a write with acks=all cannot succeed until a node returns.
@@ -53,7 +53,7 @@ class ExpirationRunner {
   std::int64_t seenImage_ = -1;
   std::set<TopicPartition> newlyLed_;                 ///< to check again when their high watermarks have risen
   std::map<TopicPartition, std::int64_t> dirtyEnds_;  ///< later records must not prolong the wait for the cleaner
-  std::vector<DueOutcomes> dueOutcomes_;
+  std::vector<PendingShareWrites> pendingShareWrites_;
 };
 
 }  // namespace klamm::broker::faults

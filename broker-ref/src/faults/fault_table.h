@@ -77,8 +77,9 @@ static_assert(std::atomic<RequestFault::Countdown>::is_always_lock_free);
 [[nodiscard]] std::uint64_t nameHash(std::string_view name);
 inline constexpr std::uint64_t kEveryClient = 2;
 
-/// What `advance` expects of a node. The others will soon replace a node that is FailingOver, but not one that is Away.
-enum class Presence : std::uint8_t { Serving, FailingOver, Away };
+/// What `advance` expects of a node. The others will soon replace a node that is FailingOver, but not one that is
+/// Unavailable.
+enum class NodeAvailability : std::uint8_t { Serving, FailingOver, Unavailable };
 
 /// The injector writes the fault table and the nodes read it. It contains no pointers or locks, so processes can share
 /// it, and a node that is killed or paused blocks nobody. A fault is in effect as soon as it is stored.
@@ -104,7 +105,7 @@ struct FaultTable {
   TimeAdvances advances = {};
   /// These two are valid only during `advance`. It does not wait for transactions that begin after this wall time.
   std::atomic<std::int64_t> advanceBegan = 0;
-  std::array<std::atomic<Presence>, kSlots> presence = {};
+  std::array<std::atomic<NodeAvailability>, kSlots> availability = {};
   std::array<RequestFault, 64> requests = {};
   std::atomic<bool> hasRequestFaults = false;
   bool hasSharedJournal = false;

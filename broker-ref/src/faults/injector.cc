@@ -16,7 +16,7 @@ namespace klamm::broker::faults {
 namespace {
 
 constexpr Millis kMaxBackoff{20};
-/// A client's coarse clock must have passed a jump's instant, or its next record would count as old.
+/// A client's coarse clock must have passed an advance's instant, or its next record would count as old.
 constexpr Millis kClientClockLag{20};
 constexpr RequestFault::Countdown kEnded{0, 0};
 
@@ -211,7 +211,7 @@ Injector::Output Injector::advance(const Command& command) {
   // With real waiting, the work that is due now would be done at the start, and its results would age too.
   KLAMM_TRY(runDueWork(command, deadline, /*runsChecks=*/command.duration > Millis(0)));
   if (command.duration == Millis(0)) return {};
-  // The jump must be on the fault table before any later timestamp exists, or that record would keep an old segment
+  // The advance must be in the fault table before any later timestamp exists, or that record would keep an old segment
   // alive.
   {
     const MutexLock lock(mutex_);

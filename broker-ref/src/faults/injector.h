@@ -54,7 +54,7 @@ class Injector {
   const std::atomic<bool>& isCancelled_;
   const Journal* journal_;
   const Listener listener_;
-  Mutex mutex_;  ///< held while request faults are added or ended, and while a jump is added
+  Mutex mutex_;  ///< held while request faults are added or ended, and while an advance is added
   std::uint32_t lastSerial_ KLAMM_GUARDED_BY(mutex_) = 0;
 };
 

@@ -23,9 +23,9 @@ constexpr std::size_t kMaxFrames = 1024;
 
 /// The frames in transit in one direction.
 template <class Frame>
-class Lane {
+class FrameQueue {
  public:
-  void obey(const LinkFault& fault) { fault_ = &fault; }
+  void setFault(const LinkFault& fault) { fault_ = &fault; }
   [[nodiscard]] bool isCut() const { return fault_ != nullptr && fault_->isCut; }
   [[nodiscard]] bool isClear() const { return fault_ == nullptr || (isEmpty() && !isCut() && fault_->delayMs == 0); }
   [[nodiscard]] bool isEmpty() const { return frames_.empty(); }
@@ -59,15 +59,18 @@ class Lane {
   std::size_t bytes_ = 0;
 };
 
-class Link;
-/// The open links of a node whose peer is known. Threading: the loop.
-using Links = std::map<const Link*, std::weak_ptr<Link>>;
+class FaultyConnection;
+/// A node's connections whose peer is known. Threading: the loop.
+using OpenConnections = std::map<const FaultyConnection*, std::weak_ptr<FaultyConnection>>;
 
 /// Sits between a socket and its handler. The socket owns it until it closes. Threading: as net::Connection.
-class Link final : public net::Connection, public net::ConnectionHandler, public std::enable_shared_from_this<Link> {
+class FaultyConnection final : public net::Connection,
+                               public net::ConnectionHandler,
+                               public std::enable_shared_from_this<FaultyConnection> {
  public:
-  Link(std::shared_ptr<net::Connection> socket, net::Loop& loop, FaultContext node, std::shared_ptr<Links> links)
-      : socket_(std::move(socket)), loop_(loop), node_(node), links_(std::move(links)) {}
+  FaultyConnection(std::shared_ptr<net::Connection> socket, net::Loop& loop, FaultContext node,
+                   std::shared_ptr<OpenConnections> connections)
+      : socket_(std::move(socket)), loop_(loop), node_(node), connections_(std::move(connections)) {}
 
   /// Returns the handler for the socket, or null if `accept` refuses the connection.
   [[nodiscard]] std::shared_ptr<net::ConnectionHandler> offerTo(const net::AcceptHandler& accept) {
@@ -90,7 +93,7 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   }
   void onClosed(net::Connection&, const Error& reason) override {
     ended_ = reason;
-    links_->erase(this);
+    connections_->erase(this);
     finishIfEnded();
   }
 
@@ -137,24 +140,24 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
     const std::string clientId = request ? request->header.clientId.value_or("") : "";
     if (clientId == kInjectorClientId) {
       const std::uint64_t clientToDrop = node_.faultTable->drops[node_.slot].exchange(0);
-      dropLinksOf(clientToDrop);
+      dropConnectionsOf(clientToDrop);
       return;
     }
     const Slot peer = node_.faultTable->senderOf(clientId);
     client_ = nameHash(clientId);
     isFromNode_ = peer != kClientSlot;
-    links_->emplace(this, weak_from_this());
-    in_.obey(node_.faultTable->links[peer][node_.slot]);
+    connections_->emplace(this, weak_from_this());
+    in_.setFault(node_.faultTable->links[peer][node_.slot]);
     const MutexLock lock(mutex_);
-    out_.obey(node_.faultTable->links[node_.slot][peer]);
+    out_.setFault(node_.faultTable->links[node_.slot][peer]);
   }
 
-  void dropLinksOf(std::uint64_t client) {
+  void dropConnectionsOf(std::uint64_t client) {
     if (client == 0) return;
-    for (const auto& entry : *links_) {
-      const std::shared_ptr<Link> link = entry.second.lock();
-      if (link && (client == kEveryClient ? !link->isFromNode_ : link->client_ == client))
-        link->close(Error(ErrorCode::NetworkException, "injected fault"));
+    for (const auto& entry : *connections_) {
+      const std::shared_ptr<FaultyConnection> connection = entry.second.lock();
+      if (connection && (client == kEveryClient ? !connection->isFromNode_ : connection->client_ == client))
+        connection->close(Error(ErrorCode::NetworkException, "injected fault"));
     }
   }
 
@@ -200,11 +203,11 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   const std::shared_ptr<net::Connection> socket_;
   net::Loop& loop_;
   const FaultContext node_;
-  const std::shared_ptr<Links> links_;
+  const std::shared_ptr<OpenConnections> connections_;
   std::shared_ptr<net::ConnectionHandler> handler_;
-  Lane<Buffer> in_;
+  FrameQueue<Buffer> in_;
   mutable Mutex mutex_;
-  Lane<BufferChain> out_ KLAMM_GUARDED_BY(mutex_);
+  FrameQueue<BufferChain> out_ KLAMM_GUARDED_BY(mutex_);
   std::optional<Error> ended_;  ///< why the socket closed
   std::atomic<bool> isClosed_ = false;
   std::uint64_t client_ = 0;  ///< nameHash()
@@ -228,14 +231,14 @@ class FaultyTransport final : public net::Transport {
                                                 net::AcceptHandler accept) override {
     if (!accept) return real_->listen(at, options, {});
     return real_->listen(at, options, [this, accept](const std::shared_ptr<net::Connection>& socket) {
-      return std::make_shared<Link>(socket, loop(), node_, links_)->offerTo(accept);
+      return std::make_shared<FaultyConnection>(socket, loop(), node_, connections_)->offerTo(accept);
     });
   }
 
  private:
   std::unique_ptr<net::Transport> real_;
   FaultContext node_;
-  std::shared_ptr<Links> links_ = std::make_shared<Links>();
+  std::shared_ptr<OpenConnections> connections_ = std::make_shared<OpenConnections>();
 };
 
 }  // namespace

@@ -115,10 +115,10 @@ void drop(const Dispatch& dispatch) { dispatch.target->close(Error(ErrorCode::Ne
 }
 
 /// Passes a handler's response to a callback on the loop instead of sending it. Threading: any thread.
-class Capture final : public server::ResponseTarget, public std::enable_shared_from_this<Capture> {
+class ResponseCapture final : public server::ResponseTarget, public std::enable_shared_from_this<ResponseCapture> {
  public:
   using Callback = std::function<void(const Result<BufferChain>&)>;
-  Capture(Dispatch dispatch, Callback callback)
+  ResponseCapture(Dispatch dispatch, Callback callback)
       : dispatch_(std::move(dispatch)), loop_(dispatch_.broker.loop), callback_(std::move(callback)) {}
 
   void respond(protocol::ConstMessage body, std::int16_t version) override {
@@ -149,18 +149,18 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
 /// Returns false on a controller listener, and after the node has closed.
 [[nodiscard]] bool isOpenBroker(const BrokerContext& context) { return context.retention != nullptr; }
 
-class RequestFaults final : public server::RequestHook {
+class RequestFaultHook final : public server::RequestHook {
  public:
-  RequestFaults(net::Loop& loop, FaultContext node)
+  RequestFaultHook(net::Loop& loop, FaultContext node)
       : faultTable_(*node.faultTable), slot_(node.slot), journal_(node.journal), timer_(loop, [this] { poll(); }) {}
-  ~RequestFaults() override { dropHeld(); }
+  ~RequestFaultHook() override { dropHeld(); }
 
   bool intercept(const Dispatch& dispatch) override {
     if (isOpenBroker(dispatch.broker)) expiration_.catchUp(dispatch.broker);
     if (dispatch.request.clientId == kInjectorClientId) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
     while (faultTable_.hasRequestFaults) {
-      const std::optional<Match> match = oldestMatch(dispatch, skipped);
+      const std::optional<MatchedFault> match = oldestMatch(dispatch, skipped);
       if (!match) break;
       if (match->skips()) {
         if (claim(*match)) skipped = match->countdown.serial;
@@ -191,7 +191,7 @@ class RequestFaults final : public server::RequestHook {
 
  private:
   /// A copy of a fault. It is guaranteed to be consistent only if claim() succeeds.
-  struct Match {
+  struct MatchedFault {
     RequestFault* fault;
     RequestFault::Countdown countdown;
     Action action;
@@ -201,8 +201,8 @@ class RequestFaults final : public server::RequestHook {
     [[nodiscard]] bool skips() const { return countdown.remaining > count; }
     [[nodiscard]] bool isReleased() const { return fault->countdown.load().serial != countdown.serial; }
   };
-  struct Held {
-    Match match;
+  struct HeldRequest {
+    MatchedFault match;
     Dispatch dispatch;
     std::function<void()> resume;
   };
@@ -233,41 +233,41 @@ class RequestFaults final : public server::RequestHook {
     return isForControllers || faultTable_.senderOf(request.clientId) == kClientSlot;
   }
 
-  [[nodiscard]] std::optional<Match> oldestMatch(const Dispatch& dispatch, std::uint32_t after) const {
-    std::optional<Match> oldest;
+  [[nodiscard]] std::optional<MatchedFault> oldestMatch(const Dispatch& dispatch, std::uint32_t after) const {
+    std::optional<MatchedFault> oldest;
     for (RequestFault& fault : faultTable_.requests) {
       const RequestFault::Countdown countdown = fault.countdown;
       if (countdown.remaining == 0 || countdown.serial <= after ||
           (oldest && oldest->countdown.serial < countdown.serial))
         continue;
       if (selects(fault, dispatch) && matchesTopicAndGroup(fault, dispatch))
-        oldest = Match{.fault = &fault,
-                       .countdown = countdown,
-                       .action = fault.action,
-                       .error = fault.error,
-                       .count = fault.count,
-                       .api = fault.api};
+        oldest = MatchedFault{.fault = &fault,
+                              .countdown = countdown,
+                              .action = fault.action,
+                              .error = fault.error,
+                              .count = fault.count,
+                              .api = fault.api};
     }
     return oldest;
   }
 
-  [[nodiscard]] static bool claim(Match match) {
+  [[nodiscard]] static bool claim(MatchedFault match) {
     RequestFault::Countdown next = match.countdown;
     if (match.skips() || match.count != kUnlimited) --next.remaining;
     return match.fault->countdown.compare_exchange_strong(match.countdown, next);
   }
 
   /// After an error in a partition, the client uses the session's next epoch. So the broker must see the request.
-  static void failSharePartitions(const Match& match, const Dispatch& dispatch) {
+  static void failSharePartitions(const MatchedFault& match, const Dispatch& dispatch) {
     const Result<BufferChain> frame = dispatch.request.api == ApiKey::ShareFetch
                                           ? shareFetchErrorFrame(dispatch, match.error, match.api == ApiKey::ShareFetch)
                                           : errorFrame(dispatch, match.error);
     const Dispatch stripped = withoutRecords(dispatch, /*keepsAcknowledgements=*/match.action == Action::FailResponse);
-    stripped.serve(std::make_shared<Capture>(
+    stripped.serve(std::make_shared<ResponseCapture>(
         dispatch, [dispatch, frame](const Result<BufferChain>&) { respond(dispatch, frame); }));
   }
 
-  void apply(const Match& match, const Dispatch& dispatch) {
+  void apply(const MatchedFault& match, const Dispatch& dispatch) {
     const bool hasShareSession = match.api == ApiKey::ShareFetch || match.api == ApiKey::ShareAcknowledge;
     if (hasShareSession && match.error != ErrorCode::None && !concernsWholeRequest(match.error)) {
       failSharePartitions(match, dispatch);
@@ -278,7 +278,7 @@ class RequestFaults final : public server::RequestHook {
         respond(dispatch, errorFrame(dispatch, match.error));
         return;
       case Action::FailResponse:
-        dispatch.serve(std::make_shared<Capture>(
+        dispatch.serve(std::make_shared<ResponseCapture>(
             dispatch, [dispatch, frame = errorFrame(dispatch, match.error)](const Result<BufferChain>&) {
               respond(dispatch, frame);
             }));
@@ -287,20 +287,21 @@ class RequestFaults final : public server::RequestHook {
         drop(dispatch);
         return;
       case Action::DropResponse:
-        dispatch.serve(std::make_shared<Capture>(dispatch, [dispatch](const auto&) { drop(dispatch); }));
+        dispatch.serve(std::make_shared<ResponseCapture>(dispatch, [dispatch](const auto&) { drop(dispatch); }));
         return;
       case Action::HoldRequest:
         hold(match, dispatch, [dispatch] { dispatch.serve(dispatch.target); });
         return;
       case Action::HoldResponse:
-        dispatch.serve(std::make_shared<Capture>(dispatch, [this, match, dispatch](const Result<BufferChain>& frame) {
-          hold(match, dispatch, [dispatch, frame] { respond(dispatch, frame); });
-        }));
+        dispatch.serve(
+            std::make_shared<ResponseCapture>(dispatch, [this, match, dispatch](const Result<BufferChain>& frame) {
+              hold(match, dispatch, [dispatch, frame] { respond(dispatch, frame); });
+            }));
         return;
     }
   }
 
-  void hold(const Match& match, const Dispatch& dispatch, std::function<void()> resume) {
+  void hold(const MatchedFault& match, const Dispatch& dispatch, std::function<void()> resume) {
     if (match.isReleased()) {
       resume();
       return;
@@ -315,7 +316,7 @@ class RequestFaults final : public server::RequestHook {
   }
 
   void poll() {
-    held_.remove_if([this](const Held& held) {
+    held_.remove_if([this](const HeldRequest& held) {
       if (!held.match.isReleased()) return false;
       if (held.match.fault->dropsHeld)
         drop(held.dispatch);
@@ -328,7 +329,7 @@ class RequestFaults final : public server::RequestHook {
   }
 
   void dropHeld() {
-    for (const Held& held : held_) --held.match.fault->held[slot_];
+    for (const HeldRequest& held : held_) --held.match.fault->held[slot_];
     held_.clear();
   }
 
@@ -337,14 +338,14 @@ class RequestFaults final : public server::RequestHook {
   Journal* journal_;
   ExpirationRunner expiration_{faultTable_};
   FaultRequestHandler faultRequests_{{.faultTable = &faultTable_, .slot = slot_}, expiration_};
-  std::list<Held> held_;
+  std::list<HeldRequest> held_;
   Timer timer_;
 };
 
 }  // namespace
 
 std::unique_ptr<server::RequestHook> makeRequestFaults(net::Loop& loop, FaultContext node) {
-  return std::make_unique<RequestFaults>(loop, node);
+  return std::make_unique<RequestFaultHook>(loop, node);
 }
 
 }  // namespace klamm::broker::faults

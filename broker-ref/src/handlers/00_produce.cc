@@ -39,13 +39,13 @@ constexpr std::int16_t kFirstWithAbortable = 11;
 constexpr std::int16_t kTransactionsV2 = 12;
 
 /// A request with appends in progress. Responds when the last one finishes. Threading: the loop.
-struct Pending {
+struct PendingProduce {
   Context context;
   Reply<ProduceResponse> reply;
   std::shared_ptr<const image::ClusterImage> image;
   std::int16_t acks = 0;
   ProduceResponse response = {};
-  std::size_t open = 1;  ///< pending appends, plus one while iterating over the request
+  std::size_t unfinished = 1;  ///< pending appends, plus one while iterating over the request
   /// Beyond each batch's first. A compressed batch of 100 bytes can hold a thousand invalid records.
   int spareRecordErrors = 10'000;
 
@@ -70,9 +70,9 @@ struct Pending {
   }
 
   void finishOne() {
-    KLAMM_CHECK(open > 0);
-    --open;
-    if (open != 0) return;
+    KLAMM_CHECK(unfinished > 0);
+    --unfinished;
+    if (unfinished != 0) return;
     if (acks != 0) {
       reply(std::move(response));
       return;
@@ -146,8 +146,8 @@ log::AppendResult verificationFailure(ErrorCode error, std::int16_t version) {
 }
 
 /// The position of one partition in the response.
-struct Write {
-  std::shared_ptr<Pending> pending;
+struct PartitionWrite {
+  std::shared_ptr<PendingProduce> pending;
   std::size_t topic;
   std::size_t partition;
   std::string_view name;  ///< owned by the image
@@ -160,9 +160,9 @@ struct Write {
 };
 
 /// Appends one partition per step. The response mirrors the request. Threading: the loop.
-class Appending {
+class ProduceOperation {
  public:
-  Appending(std::shared_ptr<Pending> pending, ProduceRequest request)
+  ProduceOperation(std::shared_ptr<PendingProduce> pending, ProduceRequest request)
       : pending_(std::move(pending)), request_(std::move(request)) {
     pending_->response.responses.reserve(request_.topicData.size());
   }
@@ -192,12 +192,12 @@ class Appending {
 
   void append(const ProduceRequest::PartitionProduceData& data) {
     auto& partitions = pending_->response.responses.back().partitionResponses;
-    const Write write{.pending = pending_,
-                      .topic = pending_->response.responses.size() - 1,
-                      .partition = partitions.size(),
-                      .name = topic_ != nullptr ? std::string_view(topic_->name) : ""};
+    const PartitionWrite write{.pending = pending_,
+                               .topic = pending_->response.responses.size() - 1,
+                               .partition = partitions.size(),
+                               .name = topic_ != nullptr ? std::string_view(topic_->name) : ""};
     partitions.emplace_back().index = data.index;
-    ++pending_->open;
+    ++pending_->unfinished;
     ErrorCode rejected = rejected_;
     if (rejected == ErrorCode::None &&
         (data.index < 0 || static_cast<std::size_t>(data.index) >= topic_->partitions.size()))
@@ -226,7 +226,7 @@ class Appending {
     if (!isAppended) isAppended_ = false;
   }
 
-  void verifyAndAppend(const Write& write, const TopicPartition& where, const record::RecordBatchView& batch,
+  void verifyAndAppend(const PartitionWrite& write, const TopicPartition& where, const record::RecordBatchView& batch,
                        AppendParams params) {
     isAppended_ = false;
     const record::BatchHeader& header = batch.header();
@@ -243,7 +243,7 @@ class Appending {
         });
   }
 
-  std::shared_ptr<Pending> pending_;
+  std::shared_ptr<PendingProduce> pending_;
   ProduceRequest request_;
   bool isForbidden_ = isForbiddenTransaction(pending_->context, request_);
   TopicCursor cursor_;
@@ -256,15 +256,15 @@ struct Produce {
   using Request = ProduceRequest;
 
   static void handle(Context& context, ProduceRequest request, Reply<ProduceResponse> reply) {
-    auto pending = std::make_shared<Pending>(
-        Pending{.context = context, .reply = std::move(reply), .image = context.broker.image, .acks = request.acks});
+    auto pending = std::make_shared<PendingProduce>(PendingProduce{
+        .context = context, .reply = std::move(reply), .image = context.broker.image, .acks = request.acks});
     // Throttle now, because the next Produce may begin before this one responds, and acks=0 never does.
     const Millis throttle =
         context.broker.quotas->record(server::QuotaType::Produce, context.request,
                                       static_cast<double>(context.request.size), context.request.received);
     pending->response.throttleTimeMs = static_cast<std::int32_t>(throttle.count());
     pending->reply.throttle(throttle);
-    context.broker.slicer.run(Appending(std::move(pending), std::move(request)));
+    context.broker.slicer.run(ProduceOperation(std::move(pending), std::move(request)));
   }
 };
 

@@ -31,7 +31,7 @@ struct ListOffsets {
   using Listed = Response::ListOffsetsPartitionResponse;
 
   /// A batch that is too large to decompress on the loop, and its place in the response.
-  struct Unopened {
+  struct BatchToSearch {
     std::size_t topic = 0;
     std::size_t partition = 0;
     record::RecordBatchView batch = {};
@@ -46,7 +46,7 @@ struct ListOffsets {
       }
     }
     Response response;
-    std::vector<Unopened> unopened;
+    std::vector<BatchToSearch> unopened;
     for (const auto& topic : request.topics) {
       auto& out = response.topics.emplace_back();
       out.name = topic.name;
@@ -65,9 +65,9 @@ struct ListOffsets {
       co_yield {};
     }
     co_yield Steps::finishOn(context.broker.compute, !unopened.empty());
-    for (const Unopened& one : unopened) {
-      Listed& listed = response.topics[one.topic].partitions[one.partition];
-      log::findRecord(one.batch, listed.timestamp, listed.offset);
+    for (const BatchToSearch& search : unopened) {
+      Listed& listed = response.topics[search.topic].partitions[search.partition];
+      log::findRecord(search.batch, listed.timestamp, listed.offset);
     }
     reply(response);
   }

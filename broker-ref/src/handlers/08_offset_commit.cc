@@ -20,10 +20,10 @@ struct OffsetCommit {
   using Request = protocol::OffsetCommitRequest;
 
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
-    const CommitTerms terms{
+    const CommitOptions options{
         .byId = protocol::versions::offset_commit_request::topics::kTopicId.contains(context.version()),
         .retentionMs = request.retentionTimeMs};
-    context.broker.slicer.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
+    context.broker.slicer.run(OffsetCommitOperation<Request>(context, std::move(request), options, std::move(reply)));
   }
 };
 

@@ -44,9 +44,9 @@ OffsetFetchResponse::OffsetFetchResponseTopics rejected(const OffsetFetchRequest
 }
 
 /// Converts a group to the old response layout, which has a single group at the top level.
-OffsetFetchResponse single(OffsetFetchResponse::OffsetFetchResponseGroup group,
-                           const std::vector<OffsetFetchRequest::OffsetFetchRequestTopics>& requested,
-                           std::int16_t version) {
+OffsetFetchResponse toSingleGroupResponse(OffsetFetchResponse::OffsetFetchResponseGroup group,
+                                          const std::vector<OffsetFetchRequest::OffsetFetchRequestTopics>& requested,
+                                          std::int16_t version) {
   if (version < protocol::versions::offset_fetch_response::kErrorCode.first && group.errorCode != ErrorCode::None) {
     for (const auto& topic : requested) group.topics.push_back(rejected(topic, group.errorCode));
   }
@@ -94,7 +94,7 @@ struct PendingFetch {
       if (groups[i].errorCode == ErrorCode::None)
         std::move(rejectedTopics[i].begin(), rejectedTopics[i].end(), std::back_inserter(groups[i].topics));
     if (!protocol::versions::offset_fetch_request::kGroups.contains(version)) {
-      reply(single(std::move(groups.front()), named, version));
+      reply(toSingleGroupResponse(std::move(groups.front()), named, version));
       return;
     }
     OffsetFetchResponse response;
@@ -139,7 +139,7 @@ struct OffsetFetch {
     static constexpr std::size_t kPartitionsPerPart = 5000;
     PendingFetch& pending;
     std::vector<Group> parts = {};
-    std::size_t room = 0;  ///< partitions that still fit in the last part
+    std::size_t capacity = 0;  ///< partitions that still fit in the last part
 
     void beginPart(const Group& group, bool continuesTopic) {
       Group& part = parts.emplace_back();
@@ -149,22 +149,22 @@ struct OffsetFetch {
       part.topics = group.topics ? std::optional(std::vector<Topic>()) : std::nullopt;
       pending.parts.push_back(
           {.group = pending.groups.size() - 1, .continuesTopic = continuesTopic, .wantsAll = !group.topics});
-      room = kPartitionsPerPart;
+      capacity = kPartitionsPerPart;
     }
 
     void add(const Group& group, const Topic& topic) {
       const std::vector<std::int32_t>& indexes = topic.partitionIndexes;
       std::size_t from = 0;
       do {
-        if (room == 0) beginPart(group, from > 0);
-        const std::size_t count = std::min(indexes.size() - from, room);
+        if (capacity == 0) beginPart(group, from > 0);
+        const std::size_t count = std::min(indexes.size() - from, capacity);
         Topic& piece = parts.back().topics->emplace_back();
         piece.name = topic.name;
         piece.topicId = topic.topicId;
         const auto first = indexes.begin() + static_cast<std::ptrdiff_t>(from);
         piece.partitionIndexes.assign(first, first + static_cast<std::ptrdiff_t>(count));
         from += count;
-        room -= std::max<std::size_t>(count, 1);
+        capacity -= std::max<std::size_t>(count, 1);
       } while (from < indexes.size());
     }
   };

@@ -24,18 +24,18 @@ struct JoinGroup {
     if (!mayRead(context, request.groupId)) {
       Response rejected;
       rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
-      reply(fit(std::move(rejected), context.version()));
+      reply(forVersion(std::move(rejected), context.version()));
       return;
     }
     if (!protocol::versions::join_group_request::kRebalanceTimeoutMs.contains(context.version()))
       request.rebalanceTimeoutMs = request.sessionTimeoutMs;
     context.broker.groups.join(requestInfo(context), std::move(request),
                                [reply = std::move(reply), version = context.version()](Response response) mutable {
-                                 reply(fit(std::move(response), version));
+                                 reply(forVersion(std::move(response), version));
                                });
   }
 
-  static Response fit(Response response, std::int16_t version) {
+  static Response forVersion(Response response, std::int16_t version) {
     const bool nullable = protocol::versions::join_group_response::kProtocolNameNullable.contains(version);
     if (nullable && response.errorCode != ErrorCode::None) response.protocolName.reset();
     if (!nullable && !response.protocolName) response.protocolName = "";

@@ -25,27 +25,26 @@ struct DescribeGroups {
 
   static void prepare(Request& request) { dropRepeated(request.groups, std::identity()); }
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    const auto collected = Collected<Response>::make(std::move(reply));
+    const auto pending = PendingResponse<Response>::make(std::move(reply));
     std::vector<std::string> allowed;
     allowed.reserve(request.groups.size());
     for (std::string& group : request.groups) {
       if (mayDescribe(context, group))
         allowed.push_back(std::move(group));
       else
-        collected->response.groups.push_back(
+        pending->response.groups.push_back(
             {.errorCode = ErrorCode::GroupAuthorizationFailed, .groupId = std::move(group)});
     }
-    auto respond = [context, collected,
-                    withOperations = request.includeAuthorizedOperations](std::vector<Group> groups) {
+    auto respond = [context, pending, withOperations = request.includeAuthorizedOperations](std::vector<Group> groups) {
       for (Group& group : groups)
         if (withOperations && group.errorCode == ErrorCode::None)
           group.authorizedOperations = authorizedOperations(context.request, ResourceType::Group, group.groupId);
-      auto& all = collected->response.groups;
+      auto& all = pending->response.groups;
       if (all.empty())
         all = std::move(groups);
       else
         std::move(groups.begin(), groups.end(), std::back_inserter(all));
-      collected->finishOne();
+      pending->finishOne();
     };
     context.broker.groups.describe(requestInfo(context), std::move(allowed), std::move(respond));
   }

@@ -31,9 +31,9 @@ struct DeleteRecords {
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     ReplicaManager& replicas = context.broker.replicas;
-    const auto collected = Collected<Response>::make(std::move(reply));
+    const auto pending = PendingResponse<Response>::make(std::move(reply));
     for (const auto& topic : request.topics) {
-      auto& out = collected->response.topics.emplace_back();
+      auto& out = pending->response.topics.emplace_back();
       out.name = topic.name;
       const ErrorCode error = validate(context, topic.name);
       const bool isCompacted = error == ErrorCode::None && isOnlyCompacted(context.broker, topic.name);
@@ -45,25 +45,25 @@ struct DeleteRecords {
         result.lowWatermark = -1;
         result.errorCode = isCompacted && replicas.find(partition) != nullptr ? ErrorCode::PolicyViolation : error;
         if (result.errorCode == ErrorCode::None)
-          deleteFrom(replicas, partition, requested.offset, Millis(request.timeoutMs), collected);
+          deleteFrom(replicas, partition, requested.offset, Millis(request.timeoutMs), pending);
       }
       co_yield {};
     }
-    collected->finishOne();
+    pending->finishOne();
   }
 
   /// Reports the outcome in the response's last partition.
   static void deleteFrom(ReplicaManager& replicas, const TopicPartition& partition, std::int64_t offset, Millis timeout,
-                         const std::shared_ptr<Collected<Response>>& collected) {
+                         const std::shared_ptr<PendingResponse<Response>>& pending) {
     const auto start = replicas.deleteRecords(partition, offset);
-    const auto& topics = collected->response.topics;
-    ++collected->open;
-    const auto done = [collected = collected, topic = topics.size() - 1, index = topics.back().partitions.size() - 1,
+    const auto& topics = pending->response.topics;
+    ++pending->unfinished;
+    const auto done = [pending = pending, topic = topics.size() - 1, index = topics.back().partitions.size() - 1,
                        lowWatermark = start.value_or(-1)](ErrorCode error) {
-      auto& result = collected->response.topics[topic].partitions[index];
+      auto& result = pending->response.topics[topic].partitions[index];
       result.errorCode = error;
       if (error == ErrorCode::None) result.lowWatermark = lowWatermark;
-      collected->finishOne();
+      pending->finishOne();
     };
     if (!start) {
       done(start.error().code());

@@ -36,13 +36,13 @@ constexpr std::int16_t kAddPartitionsKnowsFenced = 2;
 
 /// Checks one partition per step, and then passes one transaction per step to the coordinator. The entries of one
 /// transaction go there together, because each addition stores all of the transaction's partitions again.
-class Adding {
+class AddPartitionsOperation {
  public:
-  Adding(const Context& context, AddPartitionsToTxnRequest request,
-         coordinator::Respond<AddPartitionsToTxnResponse> respond)
+  AddPartitionsOperation(const Context& context, AddPartitionsToTxnRequest request,
+                         coordinator::Respond<AddPartitionsToTxnResponse> respond)
       : context_(context),
         request_(std::move(request)),
-        collected_(Collected<AddPartitionsToTxnResponse>::make(std::move(respond))) {}
+        pending_(PendingResponse<AddPartitionsToTxnResponse>::make(std::move(respond))) {}
 
   bool operator()() {
     if (next_ < request_.transactions.size()) {
@@ -54,7 +54,7 @@ class Adding {
       calls_.erase(calls_.begin());
       return true;
     }
-    collected_->finishOne();
+    pending_->finishOne();
     destroyOnWorker(context_.broker.compute, request_, request_.transactions);
     return false;
   }
@@ -82,10 +82,10 @@ class Adding {
 
   void checkNext() {
     auto& transaction = request_.transactions[next_];
-    auto& results = collected_->response.resultsByTransaction;
+    auto& results = pending_->response.resultsByTransaction;
     if (isBatched(context_.version()) && results.size() == next_)
       results.emplace_back().transactionalId = transaction.transactionalId;
-    Topics& out = topicsOf(collected_->response, context_.version(), next_);
+    Topics& out = topicsOf(pending_->response, context_.version(), next_);
     const bool more = cursor_.step(
         transaction.topics, &AddPartitionsToTxnRequest::AddPartitionsToTxnTopic::partitions,
         [&](const auto& topic) { out.emplace_back().name = topic.name; },
@@ -140,11 +140,11 @@ class Adding {
   }
 
   void submit(Call call) {
-    ++collected_->open;
-    auto done = [collected = collected_, entries = std::move(call.entries),
+    ++pending_->unfinished;
+    auto done = [pending = pending_, entries = std::move(call.entries),
                  version = context_.version()](const coordinator::TransactionResponse& result) {
-      for (const std::size_t entry : entries) report(result, version, topicsOf(collected->response, version, entry));
-      collected->finishOne();
+      for (const std::size_t entry : entries) report(result, version, topicsOf(pending->response, version, entry));
+      pending->finishOne();
     };
     if (call.verifyOnly)
       context_.broker.transactions.verifyPartitions(call.caller, call.partitions, std::move(done));
@@ -164,7 +164,7 @@ class Adding {
 
   Context context_;
   AddPartitionsToTxnRequest request_;
-  std::shared_ptr<Collected<AddPartitionsToTxnResponse>> collected_;
+  std::shared_ptr<PendingResponse<AddPartitionsToTxnResponse>> pending_;
   std::map<CallKey, Call> calls_;
   std::size_t next_ = 0;
   // The current entry.
@@ -201,7 +201,7 @@ struct AddPartitionsToTxn {
 
 void serveLocally(const Context& context, AddPartitionsToTxnRequest request,
                   coordinator::Respond<AddPartitionsToTxnResponse> respond) {
-  context.broker.slicer.run(Adding(context, std::move(request), std::move(respond)));
+  context.broker.slicer.run(AddPartitionsOperation(context, std::move(request), std::move(respond)));
 }
 
 KLAMM_HANDLER(AddPartitionsToTxn)

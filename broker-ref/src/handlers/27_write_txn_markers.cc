@@ -27,11 +27,11 @@ struct WriteTxnMarkers {
     serveLocally(context, std::move(request), std::move(reply));
   }
 
-  static Steps appendAll(Context context, Request request, std::shared_ptr<Collected<Response>> collected) {
+  static Steps appendAll(Context context, Request request, std::shared_ptr<PendingResponse<Response>> pending) {
     const bool isAllowed =
         holdsOnCluster(context, Operation::Alter) || allowsOnCluster(context, Operation::ClusterAction);
     for (const auto& marker : request.markers) {
-      auto& result = collected->response.markers.emplace_back();
+      auto& result = pending->response.markers.emplace_back();
       result.producerId = marker.producerId;
       const ErrorCode error = isAllowed ? validate(marker) : ErrorCode::ClusterAuthorizationFailed;
       for (const auto& topic : marker.topics) {
@@ -40,14 +40,14 @@ struct WriteTxnMarkers {
         for (const std::int32_t index : topic.partitionIndexes) {
           out.partitions.emplace_back().partitionIndex = index;
           out.partitions.back().errorCode = error;
-          if (error == ErrorCode::None) append(context.broker, marker, {topic.name, index}, collected);
+          if (error == ErrorCode::None) append(context.broker, marker, {topic.name, index}, pending);
           co_yield {};
         }
         co_yield {};
       }
       co_yield {};
     }
-    collected->finishOne();
+    pending->finishOne();
     destroyOnWorker(context.broker.compute, request, request.markers);
   }
 
@@ -59,14 +59,14 @@ struct WriteTxnMarkers {
 
   /// Reports the outcome in the response's last partition.
   static void append(BrokerContext& broker, const Request::WritableTxnMarker& wanted, const TopicPartition& partition,
-                     const std::shared_ptr<Collected<Response>>& collected) {
-    const auto& markers = collected->response.markers;
+                     const std::shared_ptr<PendingResponse<Response>>& pending) {
+    const auto& markers = pending->response.markers;
     const auto& topics = markers.back().topics;
-    ++collected->open;
-    const auto done = [collected = collected, m = markers.size() - 1, t = topics.size() - 1,
+    ++pending->unfinished;
+    const auto done = [pending = pending, m = markers.size() - 1, t = topics.size() - 1,
                        p = topics.back().partitions.size() - 1](const log::AppendResult& result) {
-      collected->response.markers[m].topics[t].partitions[p].errorCode = result.error.code();
-      collected->finishOne();
+      pending->response.markers[m].topics[t].partitions[p].errorCode = result.error.code();
+      pending->finishOne();
     };
     const log::TransactionMarker marker{.producerId = wanted.producerId,
                                         .producerEpoch = wanted.producerEpoch,
@@ -83,8 +83,8 @@ struct WriteTxnMarkers {
 
 void serveLocally(const Context& context, WriteTxnMarkersRequest request,
                   coordinator::Respond<WriteTxnMarkersResponse> respond) {
-  context.broker.slicer.run(WriteTxnMarkers::appendAll(context, std::move(request),
-                                                       Collected<WriteTxnMarkersResponse>::make(std::move(respond))));
+  context.broker.slicer.run(WriteTxnMarkers::appendAll(
+      context, std::move(request), PendingResponse<WriteTxnMarkersResponse>::make(std::move(respond))));
 }
 
 KLAMM_HANDLER(WriteTxnMarkers)

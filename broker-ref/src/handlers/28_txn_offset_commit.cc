@@ -42,11 +42,11 @@ struct TxnOffsetCommit {
     void commit(ErrorCode error, std::uint64_t guard) {
       // The verifier lets any epoch pass if verification is turned off.
       if (error == ErrorCode::None && request.producerEpoch < 0) error = ErrorCode::InvalidProducerEpoch;
-      const CommitTerms terms{
+      const CommitOptions options{
           .byId = protocol::versions::txn_offset_commit_request::topics::kTopicId.contains(context.version()),
           .producer = {request.producerId, request.producerEpoch, guard},
           .rejection = rejectionFor(error, context.version())};
-      context.broker.slicer.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
+      context.broker.slicer.run(OffsetCommitOperation<Request>(context, std::move(request), options, std::move(reply)));
     }
   };
 

@@ -34,12 +34,12 @@ struct DescribeConfigs {
   /// Merges repeats, because ten request bytes can produce a hundred thousand response bytes.
   static void prepare(Request& request) {
     std::map<std::pair<std::int8_t, std::string>, std::size_t> places;
-    for (Requested& one : std::exchange(request.resources, {})) {
-      auto& more = one.configurationKeys;
+    for (Requested& resource : std::exchange(request.resources, {})) {
+      auto& more = resource.configurationKeys;
       if (more && more->empty()) more.reset();
-      const auto [place, isNew] = places.try_emplace({one.resourceType, one.resourceName}, places.size());
+      const auto [place, isNew] = places.try_emplace({resource.resourceType, resource.resourceName}, places.size());
       if (isNew)
-        request.resources.push_back(std::move(one));
+        request.resources.push_back(std::move(resource));
       else if (auto& keys = request.resources[place->second].configurationKeys; keys && more)
         keys->insert(keys->end(), more->begin(), more->end());
       else

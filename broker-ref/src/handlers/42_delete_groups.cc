@@ -25,28 +25,28 @@ struct DeleteGroups {
     names.erase(std::unique(names.begin(), names.end()), names.end());
   }
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    const auto all = Collected<Response>::make(std::move(reply));
-    all->response.results.reserve(request.groupsNames.size());
+    const auto pending = PendingResponse<Response>::make(std::move(reply));
+    pending->response.results.reserve(request.groupsNames.size());
     std::vector<std::string> others;
     others.reserve(request.groupsNames.size());
     for (std::string& group : request.groupsNames) {
       if (!mayDelete(context, group)) {
-        all->response.results.push_back({std::move(group), ErrorCode::GroupAuthorizationFailed});
+        pending->response.results.push_back({std::move(group), ErrorCode::GroupAuthorizationFailed});
       } else if (const auto share = context.broker.shares->groups().find(group)) {
-        ++all->open;
-        context.broker.shares->groups().deleteGroup(**share, [all = all, id = group](const Status& status) {
-          all->response.results.push_back({id, status ? ErrorCode::None : status.error().code()});
-          all->finishOne();
+        ++pending->unfinished;
+        context.broker.shares->groups().deleteGroup(**share, [pending = pending, id = group](const Status& status) {
+          pending->response.results.push_back({id, status ? ErrorCode::None : status.error().code()});
+          pending->finishOne();
         });
       } else {
         others.push_back(std::move(group));
       }
       co_yield {};
     }
-    context.broker.groups.deleteGroups(std::move(others), [all = all](std::vector<Outcome> outcomes) {
-      if (all->response.results.empty()) all->response.results.swap(outcomes);
-      std::ranges::move(outcomes, std::back_inserter(all->response.results));
-      all->finishOne();
+    context.broker.groups.deleteGroups(std::move(others), [pending = pending](std::vector<Outcome> outcomes) {
+      if (pending->response.results.empty()) pending->response.results.swap(outcomes);
+      std::ranges::move(outcomes, std::back_inserter(pending->response.results));
+      pending->finishOne();
     });
   }
 };

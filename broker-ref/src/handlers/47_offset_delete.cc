@@ -36,20 +36,20 @@ struct OffsetDelete {
   };
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    const auto collected = collect(std::move(reply));
+    const auto pending = collect(std::move(reply));
     if (!mayDelete(context, request.groupId)) {
-      collected->response.errorCode = ErrorCode::GroupAuthorizationFailed;
-      collected->finishOne();
+      pending->response.errorCode = ErrorCode::GroupAuthorizationFailed;
+      pending->finishOne();
       co_return;
     }
-    auto& topics = collected->response.topics;
+    auto& topics = pending->response.topics;
     Batch batch;
     for (const auto& topic : request.topics) {
       topics.emplace_back().name = topic.name;
       const bool isAllowed = mayReadTopic(context, topic.name);
       for (const auto& partition : topic.partitions) {
         if (isAllowed && context.broker.image->partition(topic.name, partition.partitionIndex) != nullptr) {
-          if (batch.partitions == kPartitionsPerBatch) submit(context, request.groupId, batch, collected);
+          if (batch.partitions == kPartitionsPerBatch) submit(context, request.groupId, batch, pending);
           batch.add(topics.size() - 1, topic.name, partition);
         } else {
           auto& out = topics.back().partitions.emplace_back();
@@ -60,12 +60,12 @@ struct OffsetDelete {
       }
       co_yield {};
     }
-    submit(context, request.groupId, batch, collected);  // even an empty batch checks that the group exists
-    collected->finishOne();
+    submit(context, request.groupId, batch, pending);  // even an empty batch checks that the group exists
+    pending->finishOne();
   }
 
-  [[nodiscard]] static std::shared_ptr<Collected<Response>> collect(Reply<Response> reply) {
-    return Collected<Response>::make([reply = std::move(reply)](Response response) mutable {
+  [[nodiscard]] static std::shared_ptr<PendingResponse<Response>> collect(Reply<Response> reply) {
+    return PendingResponse<Response>::make([reply = std::move(reply)](Response response) mutable {
       if (response.errorCode != ErrorCode::None) response.topics.clear();
       reply(std::move(response));
     });
@@ -73,17 +73,17 @@ struct OffsetDelete {
 
   /// Passes the batch to the coordinator, and empties it.
   static void submit(const Context& context, const std::string& group, Batch& batch,
-                     const std::shared_ptr<Collected<Response>>& collected) {
+                     const std::shared_ptr<PendingResponse<Response>>& pending) {
     batch.request.groupId = group;
-    ++collected->open;
+    ++pending->unfinished;
     context.broker.groups.deleteOffsets(
-        batch.request, [collected = collected, places = std::move(batch.places)](const Response& outcome) {
-          if (outcome.errorCode != ErrorCode::None) collected->response.errorCode = outcome.errorCode;
+        batch.request, [pending = pending, places = std::move(batch.places)](const Response& outcome) {
+          if (outcome.errorCode != ErrorCode::None) pending->response.errorCode = outcome.errorCode;
           for (std::size_t i = 0; i < outcome.topics.size(); ++i) {  // in request order
-            auto& to = collected->response.topics[places[i]].partitions;
+            auto& to = pending->response.topics[places[i]].partitions;
             to.insert(to.end(), outcome.topics[i].partitions.begin(), outcome.topics[i].partitions.end());
           }
-          collected->finishOne();
+          pending->finishOne();
         });
     batch = Batch();
   }

@@ -16,29 +16,29 @@ struct DescribeTransactions {
   static void prepare(Request& request) { dropRepeated(request.transactionalIds, std::identity()); }
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    const auto collected = Collected<Response>::make(std::move(reply));
-    collected->response.transactionStates.reserve(request.transactionalIds.size());
-    context.broker.slicer.run([context, collected, ids = std::move(request.transactionalIds)] {
-      const std::size_t next = collected->response.transactionStates.size();
+    const auto pending = PendingResponse<Response>::make(std::move(reply));
+    pending->response.transactionStates.reserve(request.transactionalIds.size());
+    context.broker.slicer.run([context, pending, ids = std::move(request.transactionalIds)] {
+      const std::size_t next = pending->response.transactionStates.size();
       if (next < ids.size())
-        describe(context, ids[next], collected);
+        describe(context, ids[next], pending);
       else
-        collected->finishOne();
+        pending->finishOne();
       return next < ids.size();
     });
   }
 
   static void describe(const Context& context, const std::string& id,
-                       const std::shared_ptr<Collected<Response>>& collected) {
-    auto& states = collected->response.transactionStates;
+                       const std::shared_ptr<PendingResponse<Response>>& pending) {
+    auto& states = pending->response.transactionStates;
     states.emplace_back().transactionalId = id;
-    ++collected->open;
-    const auto done = [context, collected = collected,
+    ++pending->unfinished;
+    const auto done = [context, pending = pending,
                        index = states.size() - 1](const coordinator::TransactionList& found) {
-      auto& out = collected->response.transactionStates[index];
+      auto& out = pending->response.transactionStates[index];
       out.errorCode = found.error;
       if (found.error == ErrorCode::None) fill(context, *found.transactions.front().value, out);
-      collected->finishOne();
+      pending->finishOne();
     };
     if (!context.request.allows(Operation::Describe, ResourceType::TransactionalId, id)) {
       done({ErrorCode::TransactionalIdAuthorizationFailed});

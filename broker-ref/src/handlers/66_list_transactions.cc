@@ -66,8 +66,8 @@ struct TransactionQuery {
   }
 
   void send() {
-    std::erase_if(response.transactionStates, [this](const auto& one) {
-      return !context.request.holds(Operation::Describe, ResourceType::TransactionalId, one.transactionalId);
+    std::erase_if(response.transactionStates, [this](const auto& state) {
+      return !context.request.holds(Operation::Describe, ResourceType::TransactionalId, state.transactionalId);
     });
     reply(std::move(response));
   }

@@ -15,7 +15,9 @@ namespace {
 struct ConsumerGroupDescribe : GroupDescription<ConsumerGroupDescribe, protocol::ConsumerGroupDescribeRequest> {
   static constexpr auto kDescribe = &coordinator::GroupCoordinator::describeConsumerGroups;
   static bool isEnabled(const BrokerContext& broker) { return broker.groups.servesConsumerGroups(); }
-  static auto assignmentsOf(const Response::Member& one) { return std::array{&one.assignment, &one.targetAssignment}; }
+  static auto assignmentsOf(const Response::Member& member) {
+    return std::array{&member.assignment, &member.targetAssignment};
+  }
 };
 
 }  // namespace

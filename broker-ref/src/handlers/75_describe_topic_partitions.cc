@@ -24,7 +24,7 @@ struct DescribeTopicPartitions {
     Context context;
     std::shared_ptr<const image::ClusterImage> image;
     Response::Cursor from;
-    std::int32_t room = 0;  ///< in partitions
+    std::int32_t capacity = 0;  ///< in partitions
     Response response = {};
 
     [[nodiscard]] bool isFull() const noexcept { return response.nextCursor.has_value(); }
@@ -37,9 +37,9 @@ struct DescribeTopicPartitions {
       }
       const std::int32_t first = name == from.topicName ? from.partitionIndex : 0;
       const auto count = static_cast<std::int32_t>(topic->partitions.size());
-      const std::int32_t end = first >= count ? count : first + std::min(count - first, room);
-      if (room > 0) response.topics.push_back(describe(context, *topic, first, end));
-      room -= std::max(0, end - first);
+      const std::int32_t end = first >= count ? count : first + std::min(count - first, capacity);
+      if (capacity > 0) response.topics.push_back(describe(context, *topic, first, end));
+      capacity -= std::max(0, end - first);
       if (end < count) response.nextCursor = Response::Cursor{.topicName = std::string(name), .partitionIndex = end};
     }
   };
@@ -82,7 +82,7 @@ struct DescribeTopicPartitions {
     Page page{.context = context,
               .image = context.broker.image,
               .from = {},
-              .room = std::clamp(request.responsePartitionLimit, 1, limit)};
+              .capacity = std::clamp(request.responsePartitionLimit, 1, limit)};
     if (request.cursor)
       page.from = {.topicName = request.cursor->topicName, .partitionIndex = request.cursor->partitionIndex};
     return page;

@@ -29,13 +29,13 @@ struct DescribeShareGroupOffsets {
   class Description {
    public:
     Description(const Context& context, std::size_t groups, Reply<Response> reply)
-        : context_(context), image_(context.broker.image), collected_(Collected<Response>::make(std::move(reply))) {
-      collected_->response.groups.reserve(groups);
+        : context_(context), image_(context.broker.image), pending_(PendingResponse<Response>::make(std::move(reply))) {
+      pending_->response.groups.reserve(groups);
     }
 
     /// Returns false if the group has an error. Otherwise `group` has a list of topics afterwards.
     bool addGroup(Group& group) {
-      DescribedGroup& described = collected_->response.groups.emplace_back();
+      DescribedGroup& described = pending_->response.groups.emplace_back();
       described.groupId = group.groupId;
       described.errorCode = checkShareGroup(context_, Operation::Describe, group.groupId);
       if (described.errorCode == ErrorCode::None && !group.topics) described.errorCode = listTopics(context_, group);
@@ -49,7 +49,7 @@ struct DescribeShareGroupOffsets {
     void addTopic(const Topic& topic) {
       isTopicAllowed_ = context_.request.allows(Operation::Describe, ResourceType::Topic, topic.topicName);
       const image::TopicImage* known = isTopicAllowed_ ? image_->topic(topic.topicName) : nullptr;
-      DescribedTopic& described = collected_->response.groups.back().topics.emplace_back();
+      DescribedTopic& described = pending_->response.groups.back().topics.emplace_back();
       described.topicName = topic.topicName;
       if (known != nullptr) described.topicId = known->id;
       described.partitions.reserve(topic.partitions.size());
@@ -57,14 +57,14 @@ struct DescribeShareGroupOffsets {
 
     /// Adds a partition to the last topic.
     void addPartition(std::int32_t index) {
-      DescribedTopic& topic = collected_->response.groups.back().topics.back();
+      DescribedTopic& topic = pending_->response.groups.back().topics.back();
       topic.partitions.push_back({.partitionIndex = index, .startOffset = -1});
       Offsets& offsets = topic.partitions.back();
       if (!isTopicAllowed_) {
         setShareError(offsets, ErrorCode::TopicAuthorizationFailed);
         return;
       }
-      if (collected_->open > kMaxLookups) {
+      if (pending_->unfinished > kMaxLookups) {
         setShareError(offsets, ErrorCode::ThrottlingQuotaExceeded);
         return;
       }
@@ -73,22 +73,22 @@ struct DescribeShareGroupOffsets {
     }
 
     /// Responds once all lookups have finished.
-    void finish() { collected_->finishOne(); }
+    void finish() { pending_->finishOne(); }
 
    private:
     void lookUp(const coordinator::PartitionId& partition, Offsets& offsets) {
-      ++collected_->open;
-      const auto store = [collected = collected_, &offsets](const Offsets& found) {
+      ++pending_->unfinished;
+      const auto store = [pending = pending_, &offsets](const Offsets& found) {
         offsets = found;
         setShareError(offsets, found.errorCode);
-        collected->finishOne();
+        pending->finishOne();
       };
       context_.broker.shares->groups().describeOffsets({.group = groupId_, .partition = partition}, store);
     }
 
     Context context_;
     std::shared_ptr<const image::ClusterImage> image_;
-    std::shared_ptr<Collected<Response>> collected_;
+    std::shared_ptr<PendingResponse<Response>> pending_;
     coordinator::SharedId groupId_;  ///< of the last group
     bool isTopicAllowed_ = false;    ///< for the last topic
   };

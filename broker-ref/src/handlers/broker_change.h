@@ -23,8 +23,9 @@ template <class Request>
 [[nodiscard]] Error checkBrokerChange(const Context& context, const Request& request, const std::string& name) {
   constexpr bool kIsIncremental = std::is_same_v<Request, protocol::IncrementalAlterConfigsRequest>;
   constexpr std::int8_t kDelete = 1;
-  const auto isNamed = [&](const auto& one) {
-    return image::ConfigResourceType{one.resourceType} == image::ConfigResourceType::Broker && one.resourceName == name;
+  const auto isNamed = [&](const auto& resource) {
+    return image::ConfigResourceType{resource.resourceType} == image::ConfigResourceType::Broker &&
+           resource.resourceName == name;
   };
   if (std::ranges::count_if(request.resources, isNamed) != 1 || !holdsOnCluster(context, Operation::AlterConfigs))
     return {};

@@ -8,7 +8,7 @@ namespace klamm::broker {
 
 /// The client of a forwarded request, and the request's handler.
 template <class Request>
-struct Origin {
+struct RequestOrigin {
   using Handler =
       std::function<void(const server::RequestContext&, Request, controller::Done<typename Request::Response>)>;
 
@@ -21,8 +21,8 @@ struct Origin {
 class Forwarder {
  public:
   virtual ~Forwarder() = default;
-#define KLAMM_CHANGE(method, Api, Change)                                                     \
-  virtual void forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request, \
+#define KLAMM_CHANGE(method, Api, Change)                                                            \
+  virtual void forward(RequestOrigin<protocol::Api##Request> origin, protocol::Api##Request request, \
                        controller::Done<protocol::Api##Response> done) = 0;
 #include <functional>
 

@@ -17,7 +17,7 @@ void respondOnWorker(Executor& worker, server::ResponseSlot slot, const protocol
 }
 
 void serveLarge(const AnyHandler& handler, Context context, const Buffer& body, server::ResponseSlot slot) {
-  struct Large {
+  struct LargeRequest {
     Context context;
     Buffer body;
     std::shared_ptr<const void> held;  ///< keeps the request context alive
@@ -25,12 +25,12 @@ void serveLarge(const AnyHandler& handler, Context context, const Buffer& body, 
     OwnedMessage message;
   };
   auto held = slot.target();
-  const auto large =
-      std::make_shared<Large>(Large{.context = context,
-                                    .body = body,
-                                    .held = std::move(held),
-                                    .slot = std::move(slot),
-                                    .message = OwnedMessage(handler.request.create(), handler.request.destroy)});
+  const auto large = std::make_shared<LargeRequest>(
+      LargeRequest{.context = context,
+                   .body = body,
+                   .held = std::move(held),
+                   .slot = std::move(slot),
+                   .message = OwnedMessage(handler.request.create(), handler.request.destroy)});
   context.broker.compute.run(
       [large, &handler]() -> Status {
         KLAMM_TRY(

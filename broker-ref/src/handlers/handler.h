@@ -73,7 +73,7 @@ class Reply {
   void operator()(Response&& response) {
     if constexpr (kHasThrottleTime) response.throttleTimeMs = slot_.applyThrottle(response.throttleTimeMs);
     if (encoder_ == nullptr) {
-      slot_.handOver(response, version_);
+      slot_.respondByMove(response, version_);
       return;
     }
     respondOnWorker(*encoder_, std::move(slot_), Response::kInfo,
@@ -107,7 +107,7 @@ concept ImmediateHandler = requires(Context& context, const typename H::Request&
 };
 
 template <class H>
-concept ParkingHandler =
+concept AsyncHandler =
     requires(Context& context, typename H::Request request, Reply<typename H::Request::Response> reply) {
       { H::handle(context, std::move(request), std::move(reply)) } -> std::same_as<void>;
     };
@@ -164,7 +164,7 @@ void runForwarded(BrokerContext& broker, const server::RequestContext& client, t
 
 /// Returns a function that runs the handler in the context `broker`.
 template <class H, class Request = typename H::Request>
-[[nodiscard]] typename Origin<Request>::Handler handlerIn(BrokerContext& broker) {
+[[nodiscard]] typename RequestOrigin<Request>::Handler handlerIn(BrokerContext& broker) {
   return [&broker](const server::RequestContext& client, Request message,
                    controller::Done<typename Request::Response> done) {
     runForwarded<H>(broker, client, std::move(message), std::move(done));
@@ -180,9 +180,9 @@ void forwardToController(const Context& context, typename H::Request message,
     runForwarded<H>(*broker.controllerContext, context.request, std::move(message), std::move(done));
     return;
   }
-  Origin<typename H::Request> origin{.client = context.request,
-                                     .serveAsController = handlerIn<H>(*broker.controllerContext),
-                                     .serveAsBroker = handlerIn<H>(broker)};
+  RequestOrigin<typename H::Request> origin{.client = context.request,
+                                            .serveAsController = handlerIn<H>(*broker.controllerContext),
+                                            .serveAsBroker = handlerIn<H>(broker)};
   broker.forwarder->forward(std::move(origin), std::move(message), std::move(done));
 }
 
@@ -238,7 +238,7 @@ void serveLarge(const AnyHandler& handler, Context context, const Buffer& body, 
 
 /// Decodes the request, calls the handler and sends the response.
 template <class H>
-  requires ImmediateHandler<H> || ParkingHandler<H> || SlicedHandler<H>
+  requires ImmediateHandler<H> || AsyncHandler<H> || SlicedHandler<H>
 Status serve(BrokerContext& broker, const server::RequestContext& request, const Buffer& body,
              server::ResponseSlot& slot) {
   typename H::Request message;

@@ -12,18 +12,18 @@ namespace klamm::broker::handlers {
 
 /// A response whose entries are filled by callbacks. It is sent after the last one. Threading: the loop.
 template <class Response>
-struct Collected {
+struct PendingResponse {
   coordinator::Respond<Response> send;
   Response response = {};
-  std::size_t open = 1;  ///< pending callbacks, plus one while iterating over the request
+  std::size_t unfinished = 1;  ///< pending callbacks, plus one while iterating over the request
 
-  [[nodiscard]] static std::shared_ptr<Collected> make(coordinator::Respond<Response> send) {
-    return std::make_shared<Collected>(Collected{std::move(send)});
+  [[nodiscard]] static std::shared_ptr<PendingResponse> make(coordinator::Respond<Response> send) {
+    return std::make_shared<PendingResponse>(PendingResponse{std::move(send)});
   }
   void finishOne() {
-    KLAMM_CHECK(open > 0);
-    --open;
-    if (open == 0) send(std::move(response));
+    KLAMM_CHECK(unfinished > 0);
+    --unfinished;
+    if (unfinished == 0) send(std::move(response));
   }
 };
 

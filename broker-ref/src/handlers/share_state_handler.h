@@ -29,8 +29,8 @@ struct ShareStateHandler {
     auto whenServed = [&broker = context.broker, reply = std::move(reply)](BundledRequest served) mutable {
       broker.slicer.run(respond(std::move(served), std::move(reply), &broker.compute));
     };
-    const auto collected = Collected<BundledRequest>::make(std::move(whenServed));
-    BundledRequest& bundled = collected->response;
+    const auto pending = PendingResponse<BundledRequest>::make(std::move(whenServed));
+    BundledRequest& bundled = pending->response;
     for (auto& topic : request.topics) {
       bundled.topics.push_back({.id = topic.topicId});
       for (Entry& entry : topic.partitions) {
@@ -41,10 +41,10 @@ struct ShareStateHandler {
 
     const coordinator::SharedId groupId = request.groupId;
     for (Bundle& bundle : bundled.bundles) {
-      ++collected->open;
-      auto done = [collected = collected, &bundle](Results results) {
+      ++pending->unfinished;
+      auto done = [pending = pending, &bundle](Results results) {
         bundle.results = std::move(results);
-        collected->finishOne();
+        pending->finishOne();
       };
       const coordinator::ShareKey key{.group = groupId, .partition = bundle.partition};
       if (isAllowed)
@@ -53,7 +53,7 @@ struct ShareStateHandler {
         done({.errorCode = ErrorCode::ClusterAuthorizationFailed});
       co_yield {};
     }
-    collected->finishOne();
+    pending->finishOne();
   }
 
  private:
@@ -67,13 +67,13 @@ struct ShareStateHandler {
     Results results = {};
   };
   /// Where an entry of the request has gone.
-  struct Place {
+  struct EntryPosition {
     const Bundle* bundle = nullptr;
     std::size_t position = 0;
   };
   struct Topic {
     Uuid id = {};
-    std::vector<Place> places = {};
+    std::vector<EntryPosition> places = {};
   };
 
   struct BundledRequest {
@@ -111,7 +111,7 @@ struct ShareStateHandler {
     for (const Topic& topic : served.topics) {
       auto& topicResult = response.results.emplace_back();
       topicResult.topicId = topic.id;
-      for (const Place& place : topic.places) {
+      for (const EntryPosition& place : topic.places) {
         co_yield {};
         if (isOmitted(*place.bundle, place.position)) continue;
         auto& result = topicResult.partitions.emplace_back(place.bundle->results.resultOf(place.position));

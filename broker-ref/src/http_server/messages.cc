@@ -136,13 +136,15 @@ std::vector<std::string> segmentsOf(std::string_view target) {
   return segments;
 }
 
-std::optional<Received> readRequest(BoundedStream& stream, const ServerOptions& options) {
+std::optional<ReceivedRequest> readRequest(BoundedStream& stream, const ServerOptions& options) {
   Reader<true> reader(stream, options.timeout, options.maxBodyBytes);
   ParseError error = reader.readHead();
   if (error == beast::error::partial_message) return std::nullopt;
   auto& message = reader.message();
-  Received received{.isHead = message.method() == beast::verb::head};
-  const auto refuse = [&received](Response response) { return Received{{}, received.isHead, std::move(response)}; };
+  ReceivedRequest received{.isHead = message.method() == beast::verb::head};
+  const auto refuse = [&received](Response response) {
+    return ReceivedRequest{{}, received.isHead, std::move(response)};
+  };
   if (error == beast::error::header_limit) return refuse({431, "the headers exceed 32 KiB\n"});
   if (error && error != beast::error::body_limit) return refuse({400, "the request is not valid HTTP/1.1\n"});
 

@@ -9,14 +9,14 @@
 
 namespace klamm::broker::http {
 
-struct Received {
+struct ReceivedRequest {
   Request request = {};
   bool isHead = false;
   std::optional<Response> refusal = {};  ///< if set, the request must not reach the handler
 };
 
 /// Refuses a request as early as possible. Returns nothing if the stream ends within the headers.
-[[nodiscard]] std::optional<Received> readRequest(BoundedStream& stream, const ServerOptions& options);
+[[nodiscard]] std::optional<ReceivedRequest> readRequest(BoundedStream& stream, const ServerOptions& options);
 /// Omits the body if the request was HEAD.
 void writeResponse(BoundedStream& stream, Response response, bool isHead, const ServerOptions& options);
 /// Returns nothing unless a complete response arrives.

@@ -11,8 +11,8 @@
 namespace klamm::broker {
 namespace {
 
-constexpr Millis kSoon{20};
-constexpr Millis kWhileLeaving{5};
+constexpr Millis kShortInterval{20};
+constexpr Millis kShortestInterval{5};
 constexpr auto kTimeout = std::chrono::seconds(2);
 constexpr auto kWarnAfter = std::chrono::seconds(3);
 constexpr auto kWarnInterval = std::chrono::minutes(1);
@@ -109,7 +109,7 @@ void BrokerLifecycle::retractCleanStop(Random& random) {
   wake();
 }
 
-void BrokerLifecycle::noteSilence() {
+void BrokerLifecycle::onNoResponse() {
   const TimePoint now = options_.loop->now();
   if (!warnAt_) warnAt_ = now + kWarnAfter;
   if (now >= *warnAt_) {
@@ -117,14 +117,14 @@ void BrokerLifecycle::noteSilence() {
     options_.log.warn("this broker is waiting for a controller; electing one requires a majority of the voters. {}",
                       channel_.failures());
   }
-  timer_.setAfter(kSoon);
+  timer_.setAfter(kShortInterval);
 }
 
 template <class Request, class Local, class OnResponse>
 void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) {
   const std::int32_t leader = local_.quorum().leaderId();
   if (leader < 0) {
-    noteSilence();
+    onNoResponse();
     return;
   }
   isDue_ = false;
@@ -133,7 +133,7 @@ void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) 
   const auto onResult = inFlight_->guard([this, onResponse](Result<typename Request::Response> response) {
     inFlight_.reset();
     if (!response) {
-      noteSilence();
+      onNoResponse();
       return;
     }
     warnAt_.reset();
@@ -158,14 +158,14 @@ void BrokerLifecycle::contactController() {
   request.currentMetadataOffset = options_.metadataOffset();
   request.offlineLogDirs = options_.offlineDirectories();
   sentOfflineDirectories_ = request.offlineLogDirs.size();
-  request.wantShutDown = left_ != nullptr;
+  request.wantShutDown = onLeft_ != nullptr;
   send(std::move(request), &controller::QuorumController::heartbeat, &BrokerLifecycle::onHeartbeat);
 }
 
 void BrokerLifecycle::onRegistration(const protocol::BrokerRegistrationResponse& response) {
   const ErrorCode error = response.errorCode;
   if (error == ErrorCode::NotController || error == ErrorCode::RequestTimedOut) {
-    timer_.setAfter(kSoon);
+    timer_.setAfter(kShortInterval);
     return;
   }
   if (error != ErrorCode::None) {
@@ -180,7 +180,7 @@ void BrokerLifecycle::onRegistration(const protocol::BrokerRegistrationResponse&
   epoch_ = response.brokerEpoch;
   isFenced_ = true;
   rejectedSince_.reset();
-  timer_.setAfter(options_.metadataOffset() >= epoch_ ? Duration() : Duration(kSoon));
+  timer_.setAfter(options_.metadataOffset() >= epoch_ ? Duration() : Duration(kShortInterval));
 }
 
 /// A restarted broker is rejected until its previous process has been fenced, which usually takes milliseconds.
@@ -198,7 +198,7 @@ void BrokerLifecycle::onRejected(ErrorCode error) {
     loggedRejection_ = message;
     options_.log.warn("{}", message);
   }
-  timer_.setAfter(std::clamp<Duration>(waited / 4, kWhileLeaving, kTimeout));
+  timer_.setAfter(std::clamp<Duration>(waited / 4, kShortestInterval, kTimeout));
 }
 
 void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& response) {
@@ -208,12 +208,12 @@ void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& respo
     return;
   }
   if (error != ErrorCode::None) {
-    timer_.setAfter(kSoon);
+    timer_.setAfter(kShortInterval);
     return;
   }
   if (sentOfflineDirectories_ == options_.offlineDirectories().size()) directoryTimer_.cancel();
   isFenced_ = response.isFenced;
-  if (left_ && response.shouldShutDown) {
+  if (onLeft_ && response.shouldShutDown) {
     finishLeaving();
     return;
   }
@@ -222,8 +222,8 @@ void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& respo
 
 Duration BrokerLifecycle::heartbeatDelay() const {
   if (isDue_) return {};
-  if (left_) return kWhileLeaving;
-  if (isFenced_) return kSoon;
+  if (onLeft_) return kShortestInterval;
+  if (isFenced_) return kShortInterval;
   return options_.interval;
 }
 
@@ -236,7 +236,7 @@ void BrokerLifecycle::leave(Duration limit, std::function<void()> done) {
     done();
     return;
   }
-  left_ = std::move(done);
+  onLeft_ = std::move(done);
   leaveTimer_.setAfter(limit);
   wake();
 }
@@ -246,7 +246,7 @@ void BrokerLifecycle::finishLeaving() {
   isStopped_ = true;
   leaveTimer_.cancel();
   inFlight_.reset();
-  std::exchange(left_, nullptr)();
+  std::exchange(onLeft_, nullptr)();
 }
 
 }  // namespace klamm::broker

@@ -66,7 +66,7 @@ class BrokerLifecycle {
 
  private:
   void contactController();
-  void noteSilence();
+  void onNoResponse();
   template <class Request, class Local, class OnResponse>
   void send(Request request, Local local, OnResponse onResponse);
   void onRegistration(const protocol::BrokerRegistrationResponse& response);
@@ -88,7 +88,7 @@ class BrokerLifecycle {
   bool isDue_ = false;                     ///< another request must follow the one in flight at once
   std::optional<Lifetime> inFlight_ = {};  ///< of the request whose response is awaited
   std::vector<std::int32_t> liveBrokers_ = {};
-  std::function<void()> left_ = {};       ///< the callback passed to leave()
+  std::function<void()> onLeft_ = {};     ///< the callback passed to leave()
   std::optional<TimePoint> warnAt_ = {};  ///< when to log that there is no controller
   std::optional<TimePoint> rejectedSince_ = {};
   std::string loggedRejection_ = {};

@@ -47,16 +47,16 @@ std::string ControllerChannel::failures() {
 
 template <class Wire, class Raft>
 void ControllerChannel::sendAs(std::int32_t to, client::Channel channel, const Raft& request, Done done) {
-  client::CallOptions how{.timeout = options_.requestTimeout};
+  client::CallOptions callOptions{.timeout = options_.requestTimeout};
   Wire wire = raft::toWire(request, options_.peers.clusterId, to);
   if constexpr (std::is_same_v<Wire, protocol::FetchRequest>) {
-    how.minVersion = protocol::versions::fetch_request::kReplicaState.first;
+    callOptions.minVersion = protocol::versions::fetch_request::kReplicaState.first;
     wire.maxBytes = options_.fetchBytes;
   }
   if constexpr (std::is_same_v<Wire, protocol::FetchSnapshotRequest>) wire.maxBytes = options_.snapshotBytes;
   if constexpr (requires { wire.leaderEndpoints; }) raft::copyListeners(options_.ownListeners, wire.leaderEndpoints);
   const bool hasAddress = to < 0 || raft_->addressOf(to, options_.listener) != nullptr;
-  send(to, channel, std::move(wire), how,
+  send(to, channel, std::move(wire), callOptions,
        [this, hasAddress, done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
          if (!response) {
            (*done)(NoResponse{.isRefused = !hasAddress || isAbsent(response.error())});

@@ -37,11 +37,11 @@ class ControllerChannel final : public raft::QuorumNetwork {
   void send(std::int32_t to, const raft::Request& request, Done done) override;
   /// `callback` takes Result<Request::Response>.
   template <class Request, class Callback>
-  void send(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
+  void send(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& callOptions,
             Callback&& callback) {
     learnAddress(controller);
     PeerClient& sender = Request::kApiKey == protocol::ApiKey::Envelope ? forwarding_ : peers_;
-    sender.send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
+    sender.send(controller, channel, std::move(request), callOptions, std::forward<Callback>(callback));
   }
   /// Returns the last connection failure of each controller: "node 2: ...; node 3: ...".
   [[nodiscard]] std::string failures();

@@ -67,25 +67,25 @@ void setFailure(protocol::ElectLeadersResponse& response, ErrorCode error) {
 
 // These return whether an image reflects a response. Older versions of a response have no topic ids.
 template <class Request>
-bool isSeen(const Request&, const typename Request::Response&, const image::ClusterImage&) {
+bool isVisible(const Request&, const typename Request::Response&, const image::ClusterImage&) {
   return true;
 }
-bool isSeen(const protocol::CreateTopicsRequest& request, const protocol::CreateTopicsResponse& response,
-            const image::ClusterImage& image) {
+bool isVisible(const protocol::CreateTopicsRequest& request, const protocol::CreateTopicsResponse& response,
+               const image::ClusterImage& image) {
   return request.validateOnly || std::all_of(response.topics.begin(), response.topics.end(), [&](const auto& topic) {
            return topic.errorCode != ErrorCode::None ||
                   (topic.topicId.isZero() ? image.topic(topic.name) : image.topic(topic.topicId)) != nullptr;
          });
 }
-bool isSeen(const protocol::DeleteTopicsRequest&, const protocol::DeleteTopicsResponse& response,
-            const image::ClusterImage& image) {
+bool isVisible(const protocol::DeleteTopicsRequest&, const protocol::DeleteTopicsResponse& response,
+               const image::ClusterImage& image) {
   return std::all_of(response.responses.begin(), response.responses.end(), [&](const auto& topic) {
     return topic.errorCode != ErrorCode::None ||
            (topic.topicId.isZero() ? image.topic(topic.name.value_or("")) : image.topic(topic.topicId)) == nullptr;
   });
 }
-bool isSeen(const protocol::CreateAclsRequest& request, const protocol::CreateAclsResponse& response,
-            const image::ClusterImage& image) {
+bool isVisible(const protocol::CreateAclsRequest& request, const protocol::CreateAclsResponse& response,
+               const image::ClusterImage& image) {
   for (std::size_t i = 0; i < std::min(request.creations.size(), response.results.size()); ++i) {
     const auto& creation = request.creations[i];
     if (response.results[i].errorCode == ErrorCode::None &&
@@ -94,8 +94,8 @@ bool isSeen(const protocol::CreateAclsRequest& request, const protocol::CreateAc
   }
   return true;
 }
-bool isSeen(const protocol::DeleteAclsRequest&, const protocol::DeleteAclsResponse& response,
-            const image::ClusterImage& image) {
+bool isVisible(const protocol::DeleteAclsRequest&, const protocol::DeleteAclsResponse& response,
+               const image::ClusterImage& image) {
   for (const auto& filter : response.filterResults)
     for (const auto& acl : filter.matchingAcls)
       if (filter.errorCode == ErrorCode::None && image.acls().contains(image::Acl::from(acl, acl.patternType)))
@@ -144,7 +144,7 @@ struct ControllerProxy::Call {
   Request request;
   Done done;
   void (controller::QuorumController::*change)(Request, Done);
-  std::optional<Origin<Request>> origin = {};  ///< empty if this node itself makes the request
+  std::optional<RequestOrigin<Request>> origin = {};  ///< empty if this node itself makes the request
   TimePoint until = {};
   TimePoint firstRefusal = TimePoint::max();
   ErrorCode failure = ErrorCode::RequestTimedOut;  ///< the outcome if no controller has accepted it by then
@@ -175,7 +175,7 @@ void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
   const std::int32_t leader = raft_.core().leaderId();
   const bool isLate = loop_.now() >= call->until;
   if (!isLate && local_.isActive() && call->origin && !isReadyFor(call->origin->client, local_)) {
-    again(std::move(call));
+    retryLater(std::move(call));
     return;
   }
   if (local_.isActive() || isLate) {  // a node that does not lead rejects each entry
@@ -184,7 +184,7 @@ void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
       const bool isStale = Request::kApiKey == protocol::ApiKey::DeleteTopics && isLate && !local_.isActive();
       if (isStale || isNotController(response)) {
         if (!isLate) {
-          again(call);
+          retryLater(call);
           return;
         }
         setFailure(response, call->failure);
@@ -194,7 +194,7 @@ void ControllerProxy::attempt(std::shared_ptr<Call<Request>> call) {
     return;
   }
   if (leader < 0) {
-    again(std::move(call));
+    retryLater(std::move(call));
     return;
   }
   if constexpr (server::isForwardable(Request::kApiKey)) {
@@ -216,7 +216,7 @@ void ControllerProxy::sendPlain(std::int32_t leader, std::shared_ptr<Call<Reques
   channel_.send(leader, client::Channel::General, call->request, optionsFor<Request>(call->until - loop_.now()),
                 lifetime_.guard([this, call](Result<typename Request::Response> response) {
                   if (!response) {
-                    again(call);
+                    retryLater(call);
                     return;
                   }
                   deliver(call, *std::move(response));
@@ -234,13 +234,13 @@ void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Req
     return;
   }
   const auto onResponse = [this, call](const Result<protocol::EnvelopeResponse>& wrapped) {
-    const Origin<Request>& origin = *call->origin;
+    const RequestOrigin<Request>& origin = *call->origin;
     if (!wrapped && wrapped.error().code() == ErrorCode::UnsupportedVersion) {  // the controller has no Envelope
       origin.serveAsBroker(origin.client, std::move(call->request), std::move(call->done));
       return;
     }
     if (!wrapped || wrapped->errorCode == ErrorCode::NotController) {
-      again(call);
+      retryLater(call);
       return;
     }
     typename Request::Response response;
@@ -252,7 +252,7 @@ void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Req
     const bool isUnsupported = wrapped->errorCode == ErrorCode::UnsupportedVersion;
     call->firstRefusal = std::min(call->firstRefusal, loop_.now());
     if (!isUnsupported && loop_.now() < call->firstRefusal + kMaxRefusalTime) {
-      again(call);
+      retryLater(call);
       return;
     }
     log_.warn("the controller did not accept a forwarded {} request: {}", protocol::apiInfo(Request::kApiKey).name,
@@ -272,7 +272,7 @@ void ControllerProxy::giveUp(std::shared_ptr<Call<Request>> call, ErrorCode erro
 }
 
 template <class Request>
-void ControllerProxy::again(std::shared_ptr<Call<Request>> call) {
+void ControllerProxy::retryLater(std::shared_ptr<Call<Request>> call) {
   (void)loop_.schedule(loop_.now() + kRetryAfter,
                        lifetime_.guard([this, call = std::move(call)]() mutable { attempt(std::move(call)); }));
 }
@@ -280,33 +280,34 @@ void ControllerProxy::again(std::shared_ptr<Call<Request>> call) {
 template <class Request>
 void ControllerProxy::deliver(std::shared_ptr<Call<Request>> call, typename Request::Response response) {
   if (isNotController(response)) {
-    again(std::move(call));
+    retryLater(std::move(call));
     return;
   }
-  if (isSeen(call->request, response, image_())) {
+  if (isVisible(call->request, response, image_())) {
     call->done(std::move(response));
     return;
   }
   const auto held = std::make_shared<typename Request::Response>(std::move(response));
-  wait({.isSeen = [call, held](const image::ClusterImage& image) { return isSeen(call->request, *held, image); },
-        .respond = [call, held] { call->done(std::move(*held)); },
-        .until = loop_.now() + kMaxImageWait});
+  holdUntilVisible(
+      {.isVisible = [call, held](const image::ClusterImage& image) { return isVisible(call->request, *held, image); },
+       .respond = [call, held] { call->done(std::move(*held)); },
+       .until = loop_.now() + kMaxImageWait});
 }
 
-void ControllerProxy::wait(Waiting waiting) {
-  const TimePoint until = waiting.until;
-  waiting_.push_back(std::move(waiting));
+void ControllerProxy::holdUntilVisible(HeldResponse response) {
+  const TimePoint until = response.until;
+  held_.push_back(std::move(response));
   (void)loop_.schedule(until, lifetime_.guard([this] { imageChanged(); }));
 }
 
 void ControllerProxy::imageChanged() {
-  for (std::size_t count = waiting_.size(); count > 0; --count) {
-    Waiting first = std::move(waiting_.front());
-    waiting_.pop_front();
-    if (loop_.now() >= first.until || first.isSeen(image_()))
+  for (std::size_t count = held_.size(); count > 0; --count) {
+    HeldResponse first = std::move(held_.front());
+    held_.pop_front();
+    if (loop_.now() >= first.until || first.isVisible(image_()))
       first.respond();
     else
-      waiting_.push_back(std::move(first));
+      held_.push_back(std::move(first));
   }
 }
 
@@ -314,7 +315,7 @@ void ControllerProxy::imageChanged() {
   void ControllerProxy::method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) {      \
     submit(Call<protocol::Api##Request>{std::move(request), std::move(done), &controller::QuorumController::method}); \
   }                                                                                                                   \
-  void ControllerProxy::forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request,                \
+  void ControllerProxy::forward(RequestOrigin<protocol::Api##Request> origin, protocol::Api##Request request,         \
                                 controller::Done<protocol::Api##Response> done) {                                     \
     submit(Call<protocol::Api##Request>{std::move(request), std::move(done), nullptr, std::move(origin)});            \
   }

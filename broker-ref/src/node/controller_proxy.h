@@ -38,7 +38,7 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
 
 #define KLAMM_CHANGE(method, Api, Change)                                                               \
   void method(protocol::Api##Request request, controller::Done<protocol::Api##Response> done) override; \
-  void forward(Origin<protocol::Api##Request> origin, protocol::Api##Request request,                   \
+  void forward(RequestOrigin<protocol::Api##Request> origin, protocol::Api##Request request,            \
                controller::Done<protocol::Api##Response> done) override;
 #include "controller/changes.def"
   void describeQuorum(controller::Done<controller::QuorumDescription> done) override;
@@ -60,17 +60,17 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   template <class Request>
   void giveUp(std::shared_ptr<Call<Request>> call, ErrorCode error);
   template <class Request>
-  void again(std::shared_ptr<Call<Request>> call);
+  void retryLater(std::shared_ptr<Call<Request>> call);
   template <class Request>
   void deliver(std::shared_ptr<Call<Request>> call, typename Request::Response response);
 
   /// A response that is held until this broker's image reflects it, or until a deadline.
-  struct Waiting {
-    std::function<bool(const image::ClusterImage&)> isSeen = {};
+  struct HeldResponse {
+    std::function<bool(const image::ClusterImage&)> isVisible = {};
     std::function<void()> respond = {};
     TimePoint until = {};
   };
-  void wait(Waiting waiting);
+  void holdUntilVisible(HeldResponse response);
 
   controller::QuorumController& local_;
   const raft::RaftDriver& raft_;
@@ -79,7 +79,7 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   CurrentImage image_;
   std::size_t maxFrame_;  ///< socket.request.max.bytes, which the controllers are assumed to share
   Log log_;
-  std::deque<Waiting> waiting_;
+  std::deque<HeldResponse> held_;
   Lifetime lifetime_;
 };
 

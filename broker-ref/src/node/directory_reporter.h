@@ -25,7 +25,7 @@ class DirectoryReporter {
   void close();
 
  private:
-  using Places = std::map<std::pair<Uuid, std::int32_t>, Uuid>;  ///< directories, by topic id and partition
+  using Assignments = std::map<std::pair<Uuid, std::int32_t>, Uuid>;  ///< directories, by topic id and partition
 
   void send();
   void onResponse(ErrorCode error);
@@ -33,8 +33,8 @@ class DirectoryReporter {
   std::int32_t brokerId_;
   const std::int64_t& brokerEpoch_;
   controller::ControllerClient& controller_;
-  Places waiting_;
-  Places inFlight_;
+  Assignments waiting_;
+  Assignments inFlight_;
   Timer timer_;
   Lifetime lifetime_;
 };

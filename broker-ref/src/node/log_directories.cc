@@ -35,14 +35,14 @@ bool LogDirectories::omitFailed(std::vector<std::string>& directories, const std
 }
 
 Status LogDirectories::open(std::vector<std::string> directories, const std::string& metadataPath) {
-  log::LogManager::Options how{.disk = &options_.disk,
-                               .directories = directories,
-                               .metadataDirectory = metadataPath,
-                               .clock = &options_.loop.clock(),
-                               .random = &options_.random,
-                               .log = options_.log,
-                               .bootId = options_.bootId,
-                               .acceptsDuplicates = !isSoleVoter_};
+  log::LogManager::Options settings{.disk = &options_.disk,
+                                    .directories = directories,
+                                    .metadataDirectory = metadataPath,
+                                    .clock = &options_.loop.clock(),
+                                    .random = &options_.random,
+                                    .log = options_.log,
+                                    .bootId = options_.bootId,
+                                    .acceptsDuplicates = !isSoleVoter_};
   if (std::find(directories.begin(), directories.end(), metadataPath) == directories.end())
     directories.push_back(metadataPath);
   KLAMM_TRY(log::checkStorage(options_.disk, directories, nodeId_));
@@ -57,10 +57,10 @@ Status LogDirectories::open(std::vector<std::string> directories, const std::str
                       directories.front()));
     }
   }
-  KLAMM_TRY_ASSIGN(logs, log::LogManager::open(how));
+  KLAMM_TRY_ASSIGN(logs, log::LogManager::open(settings));
   KLAMM_TRY(checkMetadataPlace());
   KLAMM_TRY_ASSIGN(identity, log::openStorage(options_.disk, directories, nodeId_, options_.random,
-                                              how.clock->wallMillis(), options_.clusterId));
+                                              settings.clock->wallMillis(), options_.clusterId));
   for (std::size_t i = 0; i < directories.size(); ++i) logs->setDirectoryId(directories[i], identity.directoryIds[i]);
   if (identity.formatted)
     options_.log.info("formatted {} for node {} of cluster {}", directories.front(), nodeId_, identity.clusterId);

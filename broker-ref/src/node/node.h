@@ -103,8 +103,8 @@ class Node {
   [[nodiscard]] Status closeLogs();
 
  private:
-  explicit Node(std::unique_ptr<NodeComponents> parts);
-  std::unique_ptr<NodeComponents> parts_;
+  explicit Node(std::unique_ptr<NodeComponents> components);
+  std::unique_ptr<NodeComponents> components_;
 };
 
 }  // namespace klamm::broker

@@ -60,32 +60,32 @@ Status NodeComponents::open() {
 
 Status NodeComponents::openMetadata() {
   const log::LogDirectory& directory = logs->metadataDirectory();
-  raft::MetadataLog::Options how;
-  how.disk = &options.disk;
-  how.directory = directory.path + "/" + kMetadataPartition.toString();
-  how.nodeId = nodeId;
-  how.isController = quorum.isController;
-  how.wasUsed = logs->partitionsOnDisk().size() > directory.partitions.count(kMetadataPartition);
-  how.voters = quorum.voters;
-  how.retentionBytes = options.config.number("metadata.max.retention.bytes");
-  how.retentionMs = options.config.number("metadata.max.retention.ms");
-  how.segmentBytes = static_cast<std::int32_t>(options.config.number("metadata.log.segment.bytes"));
-  how.segmentMs = options.config.number("metadata.log.segment.ms");
-  how.cleanShutdown = directory.cleanShutdown;
-  how.powerLost = directory.powerLost;
-  how.recoveryPoint = logs->metadataOffsets().recoveryPoint;
-  how.clock = &options.loop.clock();
-  how.worker = options.quorumWorker;
-  how.log = options.log;
-  KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(how));
+  raft::MetadataLog::Options settings;
+  settings.disk = &options.disk;
+  settings.directory = directory.path + "/" + kMetadataPartition.toString();
+  settings.nodeId = nodeId;
+  settings.isController = quorum.isController;
+  settings.wasUsed = logs->partitionsOnDisk().size() > directory.partitions.count(kMetadataPartition);
+  settings.voters = quorum.voters;
+  settings.retentionBytes = options.config.number("metadata.max.retention.bytes");
+  settings.retentionMs = options.config.number("metadata.max.retention.ms");
+  settings.segmentBytes = static_cast<std::int32_t>(options.config.number("metadata.log.segment.bytes"));
+  settings.segmentMs = options.config.number("metadata.log.segment.ms");
+  settings.cleanShutdown = directory.cleanShutdown;
+  settings.powerLost = directory.powerLost;
+  settings.recoveryPoint = logs->metadataOffsets().recoveryPoint;
+  settings.clock = &options.loop.clock();
+  settings.worker = options.quorumWorker;
+  settings.log = options.log;
+  KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(settings));
   logs->setMetadataLog(&metadata->partitionLog());
   committedAtStart = metadata->snapshot().offset;
-  if (quorum.isSoleVoter() && metadata->end().offset == 0 && how.wasUsed) {
+  if (quorum.isSoleVoter() && metadata->end().offset == 0 && settings.wasUsed) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
         fmt::format(
             "the metadata log in {} is empty, but partitions exist: restore it from a backup. Nothing was changed",
-            how.directory));
+            settings.directory));
   }
   // The marker now records the loss. If the old recovery point did too, removing the marker would not help.
   return metadata->mustAbstain() ? logs->saveCheckpointsNow() : Status();
@@ -154,35 +154,37 @@ controller::BrokerRegistration NodeComponents::registration() const {
 
 void NodeComponents::makeLifecycles() {
   if (quorum.isController) {
-    ControllerLifecycle::Options how{.self = {nodeId, quorum.core.self.directory, quorum.ownListeners},
-                                     .clusterId = identity.clusterId,
-                                     .joinsVoters = options.config.flag("controller.quorum.auto.join.enable")};
-    how.registration.controllerId = nodeId;
-    how.registration.incarnationId = incarnation;
-    image::addEndpoints(options.controllerEndpoints, how.registration.listeners);
-    image::addSupportedFeatures(how.registration.features);
-    controllerLifecycle = std::make_unique<ControllerLifecycle>(std::move(how), *proxy, raft->core(), options.loop);
+    ControllerLifecycle::Options settings{.self = {nodeId, quorum.core.self.directory, quorum.ownListeners},
+                                          .clusterId = identity.clusterId,
+                                          .joinsVoters = options.config.flag("controller.quorum.auto.join.enable")};
+    settings.registration.controllerId = nodeId;
+    settings.registration.incarnationId = incarnation;
+    image::addEndpoints(options.controllerEndpoints, settings.registration.listeners);
+    image::addSupportedFeatures(settings.registration.features);
+    controllerLifecycle =
+        std::make_unique<ControllerLifecycle>(std::move(settings), *proxy, raft->core(), options.loop);
   }
   if (!quorum.isBroker) return;
   const controller::BrokerRegistration self = registration();
-  BrokerLifecycle::Options how;
-  how.registration.brokerId = nodeId;
-  how.registration.clusterId = identity.clusterId;
-  how.registration.incarnationId = incarnation;
-  image::addEndpoints(self.endpoints, how.registration.listeners);
-  image::addSupportedFeatures(how.registration.features);
-  how.registration.rack = self.rack;
-  how.registration.logDirs = self.logDirs;
-  how.registration.previousBrokerEpoch = logs->cleanBrokerEpoch();
-  how.offlineDirectories = [this] { return logs->offlineDirectories(); };
-  how.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
-  how.registrationTimeout = Millis(options.config.number("initial.broker.registration.timeout.ms"));
-  how.directoryFailureTimeout = std::min(Millis(options.config.number("log.dir.failure.timeout.ms")), kLongestInterval);
-  how.failed = [this](const Error& error) { fail(error); };
-  how.metadataOffset = [this] { return startup->metadataOffset(); };
-  how.loop = &options.loop;
-  how.log = options.log;
-  lifecycle = std::make_unique<BrokerLifecycle>(std::move(how), context->brokerEpoch, *controller, *channel);
+  BrokerLifecycle::Options settings;
+  settings.registration.brokerId = nodeId;
+  settings.registration.clusterId = identity.clusterId;
+  settings.registration.incarnationId = incarnation;
+  image::addEndpoints(self.endpoints, settings.registration.listeners);
+  image::addSupportedFeatures(settings.registration.features);
+  settings.registration.rack = self.rack;
+  settings.registration.logDirs = self.logDirs;
+  settings.registration.previousBrokerEpoch = logs->cleanBrokerEpoch();
+  settings.offlineDirectories = [this] { return logs->offlineDirectories(); };
+  settings.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
+  settings.registrationTimeout = Millis(options.config.number("initial.broker.registration.timeout.ms"));
+  settings.directoryFailureTimeout =
+      std::min(Millis(options.config.number("log.dir.failure.timeout.ms")), kLongestInterval);
+  settings.failed = [this](const Error& error) { fail(error); };
+  settings.metadataOffset = [this] { return startup->metadataOffset(); };
+  settings.loop = &options.loop;
+  settings.log = options.log;
+  lifecycle = std::make_unique<BrokerLifecycle>(std::move(settings), context->brokerEpoch, *controller, *channel);
 }
 
 /// An image with this process's registration has every change that was committed before the process started.

@@ -38,7 +38,7 @@ namespace klamm::broker {
 
 /// Owns a node's components and passes events between them. Node starts and stops them.
 ///
-/// Member order matters: the parts are built in this order and destroyed in reverse.
+/// Member order matters: the components are built in this order and destroyed in reverse.
 ///
 /// Threading: the same as Node.
 struct NodeComponents {

@@ -15,8 +15,8 @@ constexpr auto kRetryInterval = std::chrono::seconds(1);
 /// Returns whether a directory was missing at startup. The metadata shows this only after the broker registers.
 [[nodiscard]] bool isMissing(const Uuid& directory, const log::LogManager& logs) {
   const auto& all = logs.directories();
-  return !directory.isZero() && std::none_of(all.begin(), all.end(), [&](const auto& one) {
-    return one.holdsPartitions && one.id == directory;
+  return !directory.isZero() && std::none_of(all.begin(), all.end(), [&](const auto& candidate) {
+    return candidate.holdsPartitions && candidate.id == directory;
   });
 }
 

@@ -49,7 +49,7 @@ class ClientConnection::Target final : public FrameTarget {
         requestThrottle_(owner->requestThrottle(context_)),
         metrics_(owner->server_->options_.metrics),
         requestBytes_(owner->receivedBytes_) {
-    if (!owner->queued_.empty()) place_ = &owner->queued_.emplace_back();
+    if (!owner->queued_.empty()) queueEntry_ = &owner->queued_.emplace_back();
   }
 
   [[nodiscard]] const RequestContext& context() const noexcept { return context_; }
@@ -92,7 +92,7 @@ class ClientConnection::Target final : public FrameTarget {
     const auto owner = owner_.lock();
     if (owner == nullptr || hasAdmitted_) return;
     hasAdmitted_ = true;
-    if (place_ == nullptr) place_ = &owner->queued_.emplace_back();
+    if (queueEntry_ == nullptr) queueEntry_ = &owner->queued_.emplace_back();
     owner->requestDone();
   }
 
@@ -111,17 +111,18 @@ class ClientConnection::Target final : public FrameTarget {
 
  private:
   void finish(BufferChain frame) {
-    if (const auto connection = connection_.lock(); connection && place_ == nullptr && !frame.empty())
+    if (const auto connection = connection_.lock(); connection && queueEntry_ == nullptr && !frame.empty())
       (void)connection->send(std::exchange(frame, {}));
-    auto finished = [weak = owner_, place = place_, isInHand = !hasAdmitted_, frame = std::move(frame)]() mutable {
+    auto finished = [weak = owner_, queueEntry = queueEntry_, isCurrentRequest = !hasAdmitted_,
+                     frame = std::move(frame)]() mutable {
       const auto owner = weak.lock();
       if (owner == nullptr) return;
-      if (place != nullptr) {
-        KLAMM_CHECK(!place->has_value());  // a request gets one response
-        *place = std::move(frame);
+      if (queueEntry != nullptr) {
+        KLAMM_CHECK(!queueEntry->has_value());  // a request gets one response
+        *queueEntry = std::move(frame);
         owner->sendQueuedSoon();
       }
-      if (isInHand) owner->requestDone();
+      if (isCurrentRequest) owner->requestDone();
     };
     if (loop_.runsHere()) {
       finished();
@@ -157,7 +158,8 @@ class ClientConnection::Target final : public FrameTarget {
   Millis requestThrottle_;
   RequestMetrics* metrics_;
   std::size_t requestBytes_;
-  std::optional<BufferChain>* place_ = nullptr;  // slot in the owner's queue, or null to send the response directly
+  std::optional<BufferChain>* queueEntry_ =
+      nullptr;  // slot in the owner's queue, or null to send the response directly
   bool hasAdmitted_ = false;
 };
 
@@ -176,7 +178,7 @@ ClientConnection::ClientConnection(Server& server, const ListenerConfig& listene
 
 void ClientConnection::onFrame(net::Connection& connection, Buffer frame) {
   if (server_ == nullptr) return;
-  const ServedClient served(ip_);
+  const ClientLogScope logScope(ip_);
   const net::Loop& loop = server_->transport_.loop();
   received_ = loop.now();
   receivedBytes_ = sizeof(std::int32_t) + frame.size();
@@ -432,7 +434,7 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
   if (server_ == nullptr) return;
   // Do not log a disconnect between requests, or our own shutdown.
   const bool quiet = reason.code() == ErrorCode::Cancelled || (reason.code() == ErrorCode::NetworkException && !busy_);
-  const ServedClient served(ip_);
+  const ClientLogScope logScope(ip_);
   if (!quiet) server_->log_.warn("closed connection from {} on listener {}: {}", ip_, listener_, reason.message());
   throttle_.cancel();
   Server* server = server_;

@@ -14,13 +14,13 @@ namespace klamm::broker::server {
 /// Returns whether brokers may pass requests of this API to the controller.
 [[nodiscard]] constexpr bool isForwardable(protocol::ApiKey api) noexcept {
   using protocol::ApiKey;
-  for (const ApiKey one :
+  for (const ApiKey forwardable :
        {ApiKey::CreateTopics, ApiKey::DeleteTopics, ApiKey::CreateAcls, ApiKey::DeleteAcls, ApiKey::AlterConfigs,
         ApiKey::CreatePartitions, ApiKey::ElectLeaders, ApiKey::IncrementalAlterConfigs,
         ApiKey::AlterPartitionReassignments, ApiKey::ListPartitionReassignments, ApiKey::AlterClientQuotas,
         ApiKey::AlterUserScramCredentials, ApiKey::DescribeQuorum, ApiKey::UpdateFeatures, ApiKey::UnregisterBroker,
         ApiKey::AddRaftVoter, ApiKey::RemoveRaftVoter, ApiKey::UnregisterController})
-    if (one == api) return true;
+    if (forwardable == api) return true;
   return false;
 }
 

@@ -67,7 +67,7 @@ class ResponseSlot {
     respond(protocol::asMessage(response), version);
   }
   template <class Response>
-  void handOver(Response& response, std::int16_t version) {
+  void respondByMove(Response& response, std::int16_t version) {
     if (const auto target = std::move(target_)) target->adopt({&response, &Response::kInfo}, version);
   }
   void skipResponse() {

@@ -29,9 +29,9 @@ void pass(const Log& target, LogLevel level, std::string_view line) {
 }
 
 /// Threading: any thread.
-class Limited {
+class RateLimitedLog {
  public:
-  Limited(Log target, const Clock& clock, LineLimits limits)
+  RateLimitedLog(Log target, const Clock& clock, LineLimits limits)
       : target_(std::move(target)),
         clock_(clock),
         limits_(limits),
@@ -79,12 +79,12 @@ class Limited {
 
 }  // namespace
 
-ServedClient::ServedClient(const std::string& address) noexcept : before_(std::exchange(servedClient, &address)) {}
-ServedClient::~ServedClient() { servedClient = before_; }
+ClientLogScope::ClientLogScope(const std::string& address) noexcept : before_(std::exchange(servedClient, &address)) {}
+ClientLogScope::~ClientLogScope() { servedClient = before_; }
 
 Log limitLines(Log target, const Clock& clock, LineLimits limits) {
   if (!target.enabled(LogLevel::Error)) return {};
-  const auto limited = std::make_shared<Limited>(std::move(target), clock, limits);
+  const auto limited = std::make_shared<RateLimitedLog>(std::move(target), clock, limits);
   return Log([limited](LogLevel level, std::string_view line) { limited->write(level, line); });
 }
 

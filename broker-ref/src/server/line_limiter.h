@@ -21,7 +21,7 @@ class LineLimiter {
       written_ = 0;
     }
     if (written_ >= burst_) {
-      ++leftOut_;
+      ++omitted_;
       return false;
     }
     ++written_;
@@ -29,8 +29,8 @@ class LineLimiter {
   }
   /// Returns and resets the number of suppressed lines.
   [[nodiscard]] std::uint64_t takeOmitted() noexcept {
-    const std::uint64_t count = leftOut_;
-    leftOut_ = 0;
+    const std::uint64_t count = omitted_;
+    omitted_ = 0;
     return count;
   }
   /// Returns true if the current one-second window has expired.
@@ -39,29 +39,29 @@ class LineLimiter {
  private:
   std::uint32_t burst_;
   std::uint32_t written_ = 0;
-  std::uint64_t leftOut_ = 0;
+  std::uint64_t omitted_ = 0;
   TimePoint windowStart_{};
 };
 
 /// Charges this thread's log lines to a client for the duration of a scope.
 ///
-///     const ServedClient served(ip);   log.warn(...)      limited per second and address
+///     const ClientLogScope scope(ip);   log.warn(...)      limited per second and address
 ///
 /// Threading: one thread. Scopes may nest.
-class ServedClient {
+class ClientLogScope {
  public:
   /// `address` must outlive this.
-  explicit ServedClient(const std::string& address) noexcept;
-  ~ServedClient();
-  ServedClient(const ServedClient&) = delete;
-  ServedClient& operator=(const ServedClient&) = delete;
+  explicit ClientLogScope(const std::string& address) noexcept;
+  ~ClientLogScope();
+  ClientLogScope(const ClientLogScope&) = delete;
+  ClientLogScope& operator=(const ClientLogScope&) = delete;
 
  private:
   const std::string* before_;
 };
 
 struct LineLimits {
-  std::uint32_t perClient = 100;  ///< lines per second while a client is served, see ServedClient
+  std::uint32_t perClient = 100;  ///< lines per second while a client is served, see ClientLogScope
   std::uint32_t others = 1000;    ///< lines per second for all other work, some of it caused by clients
 };
 /// Wraps `target` in a log that drops lines over the limits and reports how many it dropped.

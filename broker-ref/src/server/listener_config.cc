@@ -56,17 +56,17 @@ namespace {
                                                                    const std::vector<config::Listener>& listeners) {
   std::vector<ListenerConfig> prepared;
   for (const config::Listener& listener : listeners) {
-    ListenerConfig one{.name = listener.name, .hosts = hostsToBind(listener.bound.host), .port = listener.bound.port};
-    one.advertised = advertisedBy(listener);
-    KLAMM_TRY_ASSIGN(one.protocol, config::protocolOf(config, listener.name).map(protocolNamed));
-    if (one.protocol == SecurityProtocol::Ssl || one.protocol == SecurityProtocol::SaslSsl) {
-      KLAMM_TRY_ASSIGN(one.tls, tlsOf(config, listener.name, net::TlsRole::Server));
+    ListenerConfig entry{.name = listener.name, .hosts = hostsToBind(listener.bound.host), .port = listener.bound.port};
+    entry.advertised = advertisedBy(listener);
+    KLAMM_TRY_ASSIGN(entry.protocol, config::protocolOf(config, listener.name).map(protocolNamed));
+    if (entry.protocol == SecurityProtocol::Ssl || entry.protocol == SecurityProtocol::SaslSsl) {
+      KLAMM_TRY_ASSIGN(entry.tls, tlsOf(config, listener.name, net::TlsRole::Server));
     }
-    if (one.protocol == SecurityProtocol::Ssl) {
+    if (entry.protocol == SecurityProtocol::Ssl) {
       const std::string rules = config.forListener(listener.name, {}, "ssl.principal.mapping.rules").value_or("");
-      KLAMM_TRY_ASSIGN(one.principals, authentication::PrincipalBuilder::forCertificates(rules));
+      KLAMM_TRY_ASSIGN(entry.principals, authentication::PrincipalBuilder::forCertificates(rules));
     }
-    prepared.push_back(std::move(one));
+    prepared.push_back(std::move(entry));
   }
   return prepared;
 }

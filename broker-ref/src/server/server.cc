@@ -75,15 +75,15 @@ Server::~Server() {
 }
 
 Status Server::bind() {
-  for (ListenerConfig& listener : options_.listeners) KLAMM_TRY(bindOne(listener));
+  for (ListenerConfig& listener : options_.listeners) KLAMM_TRY(bindListener(listener));
   return {};
 }
 
 /// Binds all of a listener's addresses to one port. With port 0, retries until it finds a port that is free on all.
-Status Server::bindOne(ListenerConfig& listener) {
+Status Server::bindListener(ListenerConfig& listener) {
   const bool chooses = listener.port == 0;
   for (int attempt = 1;; ++attempt) {
-    std::vector<Bound> bound;
+    std::vector<BoundSocket> bound;
     std::uint16_t port = listener.port;
     Status status;
     for (const std::string& host : listener.hosts) {
@@ -111,7 +111,7 @@ Status Server::bindOne(ListenerConfig& listener) {
 
 Status Server::start() {
   if (std::exchange(started_, true)) return {};
-  for (Bound& bound : bound_) {
+  for (BoundSocket& bound : bound_) {
     if (Status listening = listen(bound); !listening) {
       bound_.clear();
       return listening;
@@ -121,13 +121,13 @@ Status Server::start() {
 }
 
 Status Server::startEarly(const std::vector<std::string>& names) {
-  for (Bound& bound : bound_)
+  for (BoundSocket& bound : bound_)
     if (std::find(names.begin(), names.end(), bound.listener->name) != names.end()) KLAMM_TRY(listen(bound));
   return {};
 }
 
 /// Replaces a reserved port with a listening socket.
-Status Server::listen(Bound& bound) {
+Status Server::listen(BoundSocket& bound) {
   if (std::exchange(bound.isListening, true)) return {};
   const ListenerConfig& listener = *bound.listener;
   net::ListenOptions options;
@@ -154,7 +154,7 @@ std::shared_ptr<net::ConnectionHandler> Server::acceptFrom(const ListenerConfig&
   else
     excess = counts_.admit(ip, /*ignoresTotal=*/isForPeers && options_.listeners.size() > 1);
   if (!excess.empty() && !isForPeers && delay == Millis(0)) {
-    const ServedClient served(ip);
+    const ClientLogScope logScope(ip);
     log_.warn("rejected connection from {} on listener {}: {}", ip, listener.name, excess);
     return nullptr;
   }
@@ -222,7 +222,7 @@ void Server::continueSweep() {
 }
 
 const net::Endpoint* Server::boundAddress(std::string_view listener) const {
-  for (const Bound& bound : bound_) {
+  for (const BoundSocket& bound : bound_) {
     if (bound.listener->name == listener) return &bound.socket->local();
   }
   return nullptr;

@@ -98,13 +98,13 @@ class Server {
 
  private:
   friend class ClientConnection;
-  struct Bound {
+  struct BoundSocket {
     const ListenerConfig* listener = nullptr;  ///< in options_
     std::unique_ptr<net::Listener> socket = {};
     bool isListening = false;
   };
-  [[nodiscard]] Status bindOne(ListenerConfig& listener);
-  [[nodiscard]] Status listen(Bound& bound);
+  [[nodiscard]] Status bindListener(ListenerConfig& listener);
+  [[nodiscard]] Status listen(BoundSocket& bound);
   [[nodiscard]] std::shared_ptr<net::ConnectionHandler> acceptFrom(const ListenerConfig& listener,
                                                                    const std::shared_ptr<net::Connection>& connection);
   void awaitIdentity(ClientConnection& connection, std::string excess, Millis delay);
@@ -124,7 +124,7 @@ class Server {
   Log log_;
   ConnectionCounts counts_;
   ClientQuotaManager* quotas_ = nullptr;
-  std::vector<Bound> bound_;
+  std::vector<BoundSocket> bound_;
   std::map<std::uint64_t, std::weak_ptr<ClientConnection>> connections_;  ///< in the order of their arrival
   std::uint64_t accepted_ = 0;
   // The numbers of the connections beyond the limits, which counts_ does not include.

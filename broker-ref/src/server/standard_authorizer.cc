@@ -42,9 +42,9 @@ constexpr std::string_view kEveryUser = "User:*";
 }
 
 /// Collects what the ACLs say about one operation of one client.
-class Verdict {
+class AclEvaluator {
  public:
-  Verdict(const RequestContext& request, Operation operation) : request_(request), operation_(operation) {
+  AclEvaluator(const RequestContext& request, Operation operation) : request_(request), operation_(operation) {
     principal_.append(request.principal.type);
     principal_.push_back(':');
     principal_.append(request.principal.name);
@@ -59,7 +59,7 @@ class Verdict {
 
   /// Takes in every pattern that covers the resource. If `kind` is Prefixed, `name` stands for all names that start
   /// with it, which a literal pattern does not cover.
-  void consult(const AclImage& acls, ResourceType type, std::string_view name, PatternType kind) {
+  void evaluate(const AclImage& acls, ResourceType type, std::string_view name, PatternType kind) {
     isCovered = false;
     isAllowed = false;
     isDenied = false;
@@ -82,7 +82,7 @@ class Verdict {
     isCovered = true;
     for (const std::string_view wanted : {principal(), kEveryUser}) {
       auto acl = std::partition_point(pattern.begin(), pattern.end(),
-                                      [&](const auto& one) { return one->principal < wanted; });
+                                      [&](const auto& entry) { return entry->principal < wanted; });
       for (; acl != pattern.end() && (*acl)->principal == wanted; ++acl) {
         if (!applies(**acl)) continue;
         if ((*acl)->permission == Permission::Allow)
@@ -108,34 +108,34 @@ class Verdict {
 
 bool StandardAuthorizer::allows(const RequestContext& request, Operation operation, ResourceType type,
                                 std::string_view name) const {
-  Verdict verdict(request, operation);
-  if (config_.superUsers.contains(verdict.principal())) return true;
+  AclEvaluator evaluator(request, operation);
+  if (config_.superUsers.contains(evaluator.principal())) return true;
   if (!isLoaded()) return false;
-  verdict.consult(image_->acls(), type, name, PatternType::Literal);
-  return verdict.isCovered ? verdict.isAllowed && !verdict.isDenied : config_.allowsIfNoAcl;
+  evaluator.evaluate(image_->acls(), type, name, PatternType::Literal);
+  return evaluator.isCovered ? evaluator.isAllowed && !evaluator.isDenied : config_.allowsIfNoAcl;
 }
 
 bool StandardAuthorizer::allowsAny(const RequestContext& request, Operation operation, ResourceType type) const {
   if (allows(request, operation, type, "")) return true;  // only a wildcard covers the empty name
   if (!isLoaded()) return false;
   const AclImage& acls = image_->acls();
-  Verdict verdict(request, operation);
+  AclEvaluator evaluator(request, operation);
   return std::any_of(acls.all().begin(), acls.all().end(), [&](const auto& acl) {
-    if (acl->type != type || acl->permission != Permission::Allow || !verdict.applies(*acl)) return false;
-    verdict.consult(acls, type, acl->name, acl->pattern);
-    return !verdict.isDenied;
+    if (acl->type != type || acl->permission != Permission::Allow || !evaluator.applies(*acl)) return false;
+    evaluator.evaluate(acls, type, acl->name, acl->pattern);
+    return !evaluator.isDenied;
   });
 }
 
 void StandardAuthorizer::logDenial(const RequestContext& request, Operation operation, ResourceType type,
                                    std::string_view name) const {
   if (!lines_.allows(request.received)) return;
-  Verdict verdict(request, operation);
-  if (isLoaded()) verdict.consult(image_->acls(), type, name, PatternType::Literal);
-  const char* reason = verdict.isDenied ? "an ACL denies it" : "no ACL allows it";
+  AclEvaluator evaluator(request, operation);
+  if (isLoaded()) evaluator.evaluate(image_->acls(), type, name, PatternType::Literal);
+  const char* reason = evaluator.isDenied ? "an ACL denies it" : "no ACL allows it";
   const std::uint64_t omitted = lines_.takeOmitted();
   log_.warn("denied {} on {} '{}' to {} from {} in a {} request: {}{}", nameOf(operation), nameOf(type),
-            shortened(name), shortened(verdict.principal()), request.remote.host, protocol::apiInfo(request.api).name,
+            shortened(name), shortened(evaluator.principal()), request.remote.host, protocol::apiInfo(request.api).name,
             isLoaded() ? reason : "only super.users are served until this node has loaded the ACLs",
             omitted == 0 ? std::string() : fmt::format(" ({} earlier denials were not logged)", omitted));
 }

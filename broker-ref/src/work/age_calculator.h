@@ -13,7 +13,7 @@ namespace klamm::broker {
 struct TimeAdvances {
   struct Advance {
     std::int64_t at;     ///< the wall clock, in milliseconds; ascending
-    std::int64_t total;  ///< the milliseconds of this jump and all earlier ones
+    std::int64_t total;  ///< the milliseconds of this advance and all earlier ones
   };
   /// Returns false if the list is full.
   [[nodiscard]] bool add(std::int64_t at, std::int64_t millis) {
@@ -28,18 +28,20 @@ struct TimeAdvances {
   std::atomic<std::size_t> count = 0;
 };
 
-/// The age of a timestamp is its real age plus all later jumps. Times are in milliseconds. Threading: value type.
+/// The age of a timestamp is its real age plus all later advances. Times are in milliseconds. Threading: value type.
 struct AgeCalculator {
-  /// Returns the sum of the jumps at or after `timestamp`.
+  /// Returns the sum of the advances at or after `timestamp`.
   [[nodiscard]] std::int64_t advancedSince(std::int64_t timestamp) const noexcept {
     if (advances == nullptr) return 0;
     const TimeAdvances::Advance* first = advances->list.data();
     const TimeAdvances::Advance* end = first + advances->count;
-    const auto sumBefore = [first](const TimeAdvances::Advance* jump) { return jump == first ? 0 : jump[-1].total; };
-    const auto isEarlier = [timestamp](const TimeAdvances::Advance& jump) { return jump.at < timestamp; };
+    const auto sumBefore = [first](const TimeAdvances::Advance* advance) {
+      return advance == first ? 0 : advance[-1].total;
+    };
+    const auto isEarlier = [timestamp](const TimeAdvances::Advance& advance) { return advance.at < timestamp; };
     return sumBefore(end) - sumBefore(std::partition_point(first, end, isEarlier));
   }
-  /// Returns the real time that is as long ago as `timestamp` is with the jumps.
+  /// Returns the real time that is as long ago as `timestamp` is with the advances.
   [[nodiscard]] std::int64_t backdate(std::int64_t timestamp) const noexcept {
     return timestamp < 0 ? timestamp : timestamp - advancedSince(timestamp);
   }

@@ -48,7 +48,7 @@ class TimeSlicer {
     while (step()) {
       if (loop_.now() < until) continue;
       if (closed_) return;
-      waiting_.push_back(makeDerived<Work, Held<Step>>(std::move(step)));
+      waiting_.push_back(makeDerived<Work, QueuedWork<Step>>(std::move(step)));
       post();
       return;
     }
@@ -68,12 +68,12 @@ class TimeSlicer {
     virtual bool step() = 0;
   };
   template <class Step>
-  struct Held final : Work {
-    explicit Held(Step&& moved) : held(std::move(moved)) {
-      if constexpr (requires { held.postponed(); }) held.postponed();
+  struct QueuedWork final : Work {
+    explicit QueuedWork(Step&& moved) : nextStep(std::move(moved)) {
+      if constexpr (requires { nextStep.postponed(); }) nextStep.postponed();
     }
-    bool step() override { return held(); }
-    Step held;
+    bool step() override { return nextStep(); }
+    Step nextStep;
   };
 
   void post() {

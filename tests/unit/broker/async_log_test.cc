@@ -12,7 +12,7 @@ namespace {
 using testing::HasSubstr;
 
 /// A sink that blocks until the test releases it.
-class Gate {
+class BlockingSink {
  public:
   LogSink sink() {
     return [this](LogLevel, std::string_view line) {
@@ -46,27 +46,27 @@ class Gate {
 };
 
 TEST(AsyncLog, DeliversEveryLineInOrderBeforeDestruction) {
-  Gate gate;
-  gate.open();
+  BlockingSink blocking;
+  blocking.open();
   {
-    AsyncLog log(gate.sink(), AsyncLog::AtEnd::WaitForSink);
+    AsyncLog log(blocking.sink(), AsyncLog::AtEnd::WaitForSink);
     for (int i = 0; i < 100; ++i) log.write(LogLevel::Info, std::to_string(i));
   }
-  const auto lines = gate.lines();
+  const auto lines = blocking.lines();
   ASSERT_EQ(lines.size(), 100U);
   for (int i = 0; i < 100; ++i) EXPECT_EQ(lines[static_cast<std::size_t>(i)], std::to_string(i));
 }
 
 TEST(AsyncLog, DropsTheOldestLinesInsteadOfBlockingOnAStuckSink) {
-  Gate gate;
+  BlockingSink blocking;
   {
-    AsyncLog log(gate.sink(), AsyncLog::AtEnd::WaitForSink);
+    AsyncLog log(blocking.sink(), AsyncLog::AtEnd::WaitForSink);
     log.write(LogLevel::Info, "first");
-    gate.awaitCall();
+    blocking.awaitCall();
     for (int i = 0; i < 2000; ++i) log.write(LogLevel::Info, std::string(1000, 'x') + std::to_string(i));
-    gate.open();
+    blocking.open();
   }
-  const auto lines = gate.lines();
+  const auto lines = blocking.lines();
   ASSERT_LT(lines.size(), 1100U);
   EXPECT_EQ(lines[0], "first");
   EXPECT_THAT(lines[1], HasSubstr("log lines were dropped"));
@@ -74,10 +74,11 @@ TEST(AsyncLog, DropsTheOldestLinesInsteadOfBlockingOnAStuckSink) {
 }
 
 TEST(AsyncLog, DestructorReturnsEvenIfTheSinkIsStuck) {
-  static Gate* const gate = new Gate;  // leaked on purpose: the blocked thread uses it until the process exits
-  AsyncLog log(gate->sink(), AsyncLog::AtEnd::LeaveSink);
+  static BlockingSink* const blocking =
+      new BlockingSink;  // leaked on purpose: the blocked thread uses it until the process exits
+  AsyncLog log(blocking->sink(), AsyncLog::AtEnd::LeaveSink);
   log.write(LogLevel::Info, "nobody reads this");
-  gate->awaitCall();
+  blocking->awaitCall();
 }
 
 TEST(AsyncLog, EscapesControlCharactersAndTruncatesLongLines) {

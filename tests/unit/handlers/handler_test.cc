@@ -14,23 +14,23 @@ namespace klamm::broker::handlers {
 namespace {
 
 /// Records the outcome of one request.
-class NotedTarget final : public server::ResponseTarget {
+class RecordingTarget final : public server::ResponseTarget {
  public:
   void respond(protocol::ConstMessage, std::int16_t version) override {
     ++responses_;
     version_ = version;
   }
-  void skipResponse() override { ++nothings_; }
+  void skipResponse() override { ++skips_; }
   void close(Error reason) override {
     ++closes_;
     reason_ = std::move(reason);
   }
-  int responses_ = 0, nothings_ = 0, closes_ = 0;
+  int responses_ = 0, skips_ = 0, closes_ = 0;
   std::int16_t version_ = -1;
   Error reason_;
 };
 
-struct AtOnce {
+struct ImmediateHeartbeat {
   using Request = protocol::HeartbeatRequest;
   static Request::Response handle(Context& context, const Request& request) {
     Request::Response response;
@@ -42,19 +42,19 @@ struct AtOnce {
   static inline ErrorCode last = ErrorCode::UnknownServerError;
 };
 
-struct Later {
+struct AsyncHeartbeat {
   using Request = protocol::HeartbeatRequest;
   static void handle(Context&, Request, Reply<Request::Response> reply) { parked.push_back(std::move(reply)); }
   static inline std::vector<Reply<Request::Response>> parked;
 };
 
-static_assert(ImmediateHandler<AtOnce> && !ParkingHandler<AtOnce>);
-static_assert(ParkingHandler<Later> && !ImmediateHandler<Later>);
+static_assert(ImmediateHandler<ImmediateHeartbeat> && !AsyncHandler<ImmediateHeartbeat>);
+static_assert(AsyncHandler<AsyncHeartbeat> && !ImmediateHandler<AsyncHeartbeat>);
 static_assert(!std::is_copy_constructible_v<Reply<protocol::HeartbeatResponse>>);
 
 class HandlerTest : public testing::Test {
  protected:
-  ~HandlerTest() override { Later::parked.clear(); }
+  ~HandlerTest() override { AsyncHeartbeat::parked.clear(); }
   template <class H>
   Status run(const Buffer& body) {
     request_.apiVersion = 3;
@@ -66,7 +66,7 @@ class HandlerTest : public testing::Test {
     request.groupId = "g";
     return protocol::encodeToBuffer(request, 3).value();
   }
-  std::shared_ptr<NotedTarget> target_ = std::make_shared<NotedTarget>();
+  std::shared_ptr<RecordingTarget> target_ = std::make_shared<RecordingTarget>();
   server::RequestContext request_;
   test::VirtualLoop loop_;
   test::MemoryDisk disk_;
@@ -78,8 +78,8 @@ class HandlerTest : public testing::Test {
 };
 
 TEST_F(HandlerTest, DecodesAndRespondsInTheRequestsVersion) {
-  ASSERT_TRUE(run<AtOnce>(body()));
-  EXPECT_EQ(AtOnce::last, ErrorCode::None);
+  ASSERT_TRUE(run<ImmediateHeartbeat>(body()));
+  EXPECT_EQ(ImmediateHeartbeat::last, ErrorCode::None);
   EXPECT_EQ(target_->responses_, 1);
   EXPECT_EQ(target_->version_, 3);
   EXPECT_EQ(target_->closes_, 0);
@@ -88,8 +88,8 @@ TEST_F(HandlerTest, DecodesAndRespondsInTheRequestsVersion) {
 TEST_F(HandlerTest, RejectsEveryTruncatedBodyWithoutCallingTheHandler) {
   const Buffer whole = body();
   for (std::size_t length = 0; length < whole.size(); ++length) {
-    target_ = std::make_shared<NotedTarget>();
-    const Status status = run<AtOnce>(whole.slice(0, length));
+    target_ = std::make_shared<RecordingTarget>();
+    const Status status = run<ImmediateHeartbeat>(whole.slice(0, length));
     ASSERT_FALSE(status) << length;
     EXPECT_NE(status.error().context().find("Heartbeat"), std::string::npos) << status.error().context();
     EXPECT_EQ(target_->responses_, 0);
@@ -104,30 +104,30 @@ TEST_F(HandlerTest, AMalformedBodyClosesTheConnectionWithTheDecodersError) {
 }
 
 TEST_F(HandlerTest, KeepsAParkedReplyUntilItIsUsed) {
-  ASSERT_TRUE(run<Later>(body()));
+  ASSERT_TRUE(run<AsyncHeartbeat>(body()));
   EXPECT_EQ(target_->responses_ + target_->closes_, 0);
-  Later::parked.front()({});
-  EXPECT_FALSE(Later::parked.front().pending());
-  Later::parked.clear();
+  AsyncHeartbeat::parked.front()({});
+  EXPECT_FALSE(AsyncHeartbeat::parked.front().pending());
+  AsyncHeartbeat::parked.clear();
   EXPECT_EQ(target_->responses_, 1);
   EXPECT_EQ(target_->closes_, 0);
 }
 
 TEST_F(HandlerTest, DroppingAReplyClosesItsConnection) {
-  ASSERT_TRUE(run<Later>(body()));
-  Later::parked.clear();
+  ASSERT_TRUE(run<AsyncHeartbeat>(body()));
+  AsyncHeartbeat::parked.clear();
   EXPECT_EQ(target_->closes_, 1);
   EXPECT_EQ(target_->reason_.code(), ErrorCode::BrokerNotAvailable);
 }
 
 TEST_F(HandlerTest, OverwritingAReplyClosesItsConnection) {
-  ASSERT_TRUE(run<Later>(body()));
+  ASSERT_TRUE(run<AsyncHeartbeat>(body()));
   const auto first = target_;
-  target_ = std::make_shared<NotedTarget>();
-  ASSERT_TRUE(run<Later>(body()));
-  Later::parked.front() = std::move(Later::parked.back());
+  target_ = std::make_shared<RecordingTarget>();
+  ASSERT_TRUE(run<AsyncHeartbeat>(body()));
+  AsyncHeartbeat::parked.front() = std::move(AsyncHeartbeat::parked.back());
   EXPECT_EQ(first->closes_, 1);
-  Later::parked.pop_back();
+  AsyncHeartbeat::parked.pop_back();
   EXPECT_EQ(target_->closes_, 0);
 }
 

@@ -14,9 +14,9 @@ namespace {
 using namespace std::chrono_literals;
 
 /// Voters that vote for node 1 but never fetch from it.
-class Electorate final : public raft::QuorumNetwork {
+class PassiveVoters final : public raft::QuorumNetwork {
  public:
-  explicit Electorate(net::Loop& loop) : loop_(loop) {}
+  explicit PassiveVoters(net::Loop& loop) : loop_(loop) {}
   void send(std::int32_t, const raft::Request& request, Done done) override {
     if (std::holds_alternative<raft::VoteRequest>(request))
       loop_.post([done = std::move(done)] { done(raft::VoteResponse{.isGranted = true}); });
@@ -77,7 +77,7 @@ class ControllerProxyTest : public ::testing::Test {
     const auto serve = [](const server::RequestContext&, Request, controller::Done<Request::Response> done) {
       done({.errorCode = ErrorCode::PolicyViolation});
     };
-    proxy_->forward(Origin<Request>{.client = client_, .serveAsBroker = serve}, Request(),
+    proxy_->forward(RequestOrigin<Request>{.client = client_, .serveAsBroker = serve}, Request(),
                     [this](const Request::Response& response) { result_ = response.errorCode; });
     loop_.runPosted();
     test::FakeConnection& connection = transport_.last();
@@ -100,7 +100,7 @@ class ControllerProxyTest : public ::testing::Test {
   test::LoopExecutor worker_{loop_};
   config::BrokerConfig config_;
   std::unique_ptr<Random> random_ = seededRandom(3);
-  Electorate electorate_{loop_};
+  PassiveVoters electorate_{loop_};
   std::unique_ptr<raft::MetadataLog> metadata_;
   std::unique_ptr<raft::RaftDriver> raft_;
   std::unique_ptr<controller::QuorumController> controller_;
@@ -127,7 +127,7 @@ TEST_F(ControllerProxyTest, RetriesAnUncommittedRequestOnTheNextController) {
 
 TEST_F(ControllerProxyTest, RetriesAnElectionWhoseVersionHasErrorsOnlyForPartitions) {
   using Request = protocol::ElectLeadersRequest;
-  const Origin<Request> origin{
+  const RequestOrigin<Request> origin{
       .client = client_,
       .serveAsController = [](const server::RequestContext&, Request, controller::Done<Request::Response> done) {
         Request::Response response;
@@ -176,7 +176,7 @@ TEST_F(ControllerProxyTest, ANewLeaderAuthorizesNothingBeforeItKnowsTheLatestAcl
   server::StandardAuthorizer authorizer({}, {});
   authorizer.load(controller_->image());
   client_.authorizer = &authorizer;
-  const Origin<Request> origin{
+  const RequestOrigin<Request> origin{
       .client = client_,
       .serveAsController = [](const server::RequestContext&, Request, controller::Done<Request::Response>) {
         ADD_FAILURE() << "nothing has committed yet";

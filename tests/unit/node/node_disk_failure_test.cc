@@ -9,46 +9,46 @@ namespace {
 
 TEST(NodeOnAFullDisk, RejectsWritesAndRecoversWhenSpaceIsFreed) {
   MemoryDisk disk;
-  Running node(disk);
+  RunningNode node(disk);
   ASSERT_EQ(node.create("first"), ErrorCode::None);
   ASSERT_FALSE(node.produce("first").error);
   disk.setSpace(400);  // enough for the metadata record, but not for the partition's files
   (void)node.create("second");
   EXPECT_EQ(node.produce("first").error.code(), ErrorCode::KafkaStorageError);
-  node.settle(std::chrono::seconds(20));
+  node.advance(std::chrono::seconds(20));
   disk.setSpace(std::nullopt);
-  node.settle(std::chrono::seconds(7));
+  node.advance(std::chrono::seconds(7));
   EXPECT_EQ(node.produce("first").baseOffset, 10);
   if (node.end("second") < 0) {
     EXPECT_EQ(node.create("second"), ErrorCode::None) << "the rejected attempt should have left no trace";
   }
   EXPECT_EQ(node.produce("second").baseOffset, 0);
   node.stop();
-  Running again(disk);
+  RunningNode again(disk);
   EXPECT_EQ(again.end("first"), 20);
   EXPECT_FALSE(node.failure);
 }
 
 TEST(NodeOnAFullDisk, FencesASilentBrokerOnceThereIsSpace) {
   MemoryDisk disk;
-  Running node(disk);
+  RunningNode node(disk);
   controller::QuorumController& controller = *node.node->controllerContext().quorum;
   protocol::BrokerRegistrationRequest registration{.brokerId = 2, .incarnationId = {7, 7}};
   image::addSupportedFeatures(registration.features);
   controller.registerBroker(registration, [&](const auto& granted) {
     controller.heartbeat({2, granted.brokerEpoch, granted.brokerEpoch}, [](const auto&) {});
   });
-  node.settle();
+  node.advance();
   disk.setSpace(0);
-  node.settle(std::chrono::seconds(12));
+  node.advance(std::chrono::seconds(12));
   ASSERT_FALSE(controller.image()->broker(2)->fenced);
   disk.setSpace(std::nullopt);
-  node.settle(std::chrono::seconds(1));
+  node.advance(std::chrono::seconds(1));
   EXPECT_TRUE(controller.image()->broker(2)->fenced);
 }
 
 /// Creates a topic. Its metadata is written, but there is no space for its files for `rounds` loop iterations.
-void createOnAFullDisk(Running& node, MemoryDisk& disk, std::int32_t partitions, int rounds) {
+void createOnAFullDisk(RunningNode& node, MemoryDisk& disk, std::int32_t partitions, int rounds) {
   node.loop.setTick(Millis(2));
   const std::size_t before = disk.bytes("/data/__cluster_metadata-0/00000000000000000000.log").size();
   protocol::CreateTopicsRequest request;
@@ -68,7 +68,7 @@ void createOnAFullDisk(Running& node, MemoryDisk& disk, std::int32_t partitions,
   EXPECT_EQ(result, ErrorCode::None);
 }
 
-int countOffline(Running& node, std::int32_t partitions) {
+int countOffline(RunningNode& node, std::int32_t partitions) {
   int offline = 0;
   for (std::int32_t p = 0; p < partitions; ++p)
     offline += node.node->context().replicas.find(TopicPartition{"large", p}) == nullptr ? 1 : 0;
@@ -77,49 +77,49 @@ int countOffline(Running& node, std::int32_t partitions) {
 
 TEST(NodeOnAFullDisk, RetriesFailedPartitionsOfATopicThatIsSlowToCreate) {
   MemoryDisk disk;
-  Running node(disk);
+  RunningNode node(disk);
   createOnAFullDisk(node, disk, 2000, 10);
   node.loop.setTick({});
-  node.settle(std::chrono::seconds(10));
+  node.advance(std::chrono::seconds(10));
   EXPECT_EQ(countOffline(node, 2000), 0);
 }
 
 TEST(NodeOnAFullDisk, RecoversHundredsOfFailedPartitionsWithinSeconds) {
   MemoryDisk disk;
-  Running node(disk);
+  RunningNode node(disk);
   createOnAFullDisk(node, disk, 500, 100'000);
   EXPECT_GT(countOffline(node, 500), 400);
-  node.settle(std::chrono::seconds(5));  // each partition takes a few milliseconds
+  node.advance(std::chrono::seconds(5));  // each partition takes a few milliseconds
   EXPECT_EQ(countOffline(node, 500), 0);
 }
 
 TEST(NodeWithTooManyOpenFiles, SurvivesATemporaryFailureToSyncTheMetadataLog) {
   FaultyDisk disk(1);
-  Running node(disk, {{"log.dirs", "/data"}, {"metadata.log.segment.ms", "20000"}});
+  RunningNode node(disk, {{"log.dirs", "/data"}, {"metadata.log.segment.ms", "20000"}});
   ASSERT_EQ(node.create("first"), ErrorCode::None);
-  node.settle(std::chrono::seconds(30));
+  node.advance(std::chrono::seconds(30));
   node.worker.hold = true;
   // The record goes to a new segment, whose file name must be synced.
   EXPECT_EQ(node.create("second"), ErrorCode::RequestTimedOut);
   disk.refuseToOpen(true);
   node.worker.release();
-  node.settle(std::chrono::seconds(10));
+  node.advance(std::chrono::seconds(10));
   EXPECT_FALSE(node.failure);
   EXPECT_LT(node.end("second"), 0) << "the topic should not be committed yet";
   disk.refuseToOpen(false);
-  node.settle(std::chrono::seconds(3));
+  node.advance(std::chrono::seconds(3));
   EXPECT_EQ(node.end("second"), 0);
   EXPECT_EQ(node.create("third"), ErrorCode::None);
 }
 
 TEST(NodeOnAFailingDisk, StopsAndReportsTheCauseWhenItsOnlyDirectoryFails) {
   MemoryDisk disk;
-  Running node(disk);
+  RunningNode node(disk);
   ASSERT_EQ(node.create("orders"), ErrorCode::None);
   ASSERT_FALSE(node.produce("orders").error);
   disk.failReads("orders-0/00000000000000000000.log");
   (void)node.offset("orders", 5);  // a look-up by time reads the file
-  node.settle();
+  node.advance();
   ASSERT_TRUE(node.failure);
   EXPECT_THAT(node.failure->context(), HasSubstr("Input/output error"));
   EXPECT_EQ(node.produce("orders").error.code(), ErrorCode::KafkaStorageError);
@@ -127,7 +127,7 @@ TEST(NodeOnAFailingDisk, StopsAndReportsTheCauseWhenItsOnlyDirectoryFails) {
 
 TEST(NodeOnAFailingDisk, EachDirectoryThatFailsGoesOffline) {
   MemoryDisk disk;
-  Running node(disk, {{"log.dirs", "/a,/b,/c"}});
+  RunningNode node(disk, {{"log.dirs", "/a,/b,/c"}});
   for (const char* topic : {"one", "two", "three", "four", "five", "six"}) {
     ASSERT_EQ(node.create(topic), ErrorCode::None);
     ASSERT_FALSE(node.produce(topic).error);
@@ -137,7 +137,7 @@ TEST(NodeOnAFailingDisk, EachDirectoryThatFailsGoesOffline) {
     const std::string topic = partition.substr(0, partition.rfind('-'));
     disk.failReads(directory + "/" + partition + "/00000000000000000000.log");
     (void)node.offset(topic, 5);  // a look-up by time reads the file
-    node.settle();
+    node.advance();
     EXPECT_EQ(node.produce(topic).error.code(), ErrorCode::KafkaStorageError) << directory;
   }
   EXPECT_FALSE(node.failure);
@@ -148,7 +148,7 @@ TEST(NodeOnAFailingDisk, APartitionAssignedToAFailedDirectoryIsCreatedInAnother)
   const config::BrokerConfig::Entries both{{"log.dirs", "/a,/b"}};
   MemoryDisk disk;
   {
-    Running node(disk, both);
+    RunningNode node(disk, both);
     (void)node.node->context().logs.takeOffline("/b", Error(ErrorCode::KafkaStorageError, "Input/output error"));
     for (const char* topic : {"one", "two"}) {
       ASSERT_EQ(node.create(topic), ErrorCode::None);
@@ -156,7 +156,7 @@ TEST(NodeOnAFailingDisk, APartitionAssignedToAFailedDirectoryIsCreatedInAnother)
     }
     node.stop();
   }
-  Running again(disk, both);
+  RunningNode again(disk, both);
   ASSERT_EQ(again.refused, "");
   for (const char* topic : {"one", "two"}) EXPECT_EQ(again.end(topic), 3) << topic;
 }
@@ -166,7 +166,7 @@ TEST(NodeOnAFailingDisk, ATopicInAFailedDirectoryCanBeRecreatedAndTheOthersRecov
   const std::vector<std::string> topics{"one", "two", "three", "four"};
   for (const bool failsAtStart : {true, false}) {
     MemoryDisk disk;
-    auto node = std::make_unique<Running>(disk, both);
+    auto node = std::make_unique<RunningNode>(disk, both);
     for (const std::string& topic : topics) {
       ASSERT_EQ(node->create(topic), ErrorCode::None);
       ASSERT_FALSE(node->produce(topic).error);
@@ -177,11 +177,11 @@ TEST(NodeOnAFailingDisk, ATopicInAFailedDirectoryCanBeRecreatedAndTheOthersRecov
     disk.failReads(failsAtStart ? "/b/meta.properties" : "/b/" + failed[0] + "/00000000000000000000.log");
     if (failsAtStart) {
       node->stop();
-      node = std::make_unique<Running>(disk, both);
+      node = std::make_unique<RunningNode>(disk, both);
     }
     ASSERT_EQ(node->refused, "");
     (void)node->offset(topic, 5);  // a look-up by time reads the file
-    node->settle();
+    node->advance();
     for (const std::string& name : topics)
       EXPECT_EQ(node->end(name), std::find(failed.begin(), failed.end(), name + "-0") == failed.end() ? 10 : -56);
     ASSERT_EQ(node->erase(topic), ErrorCode::None);
@@ -189,7 +189,7 @@ TEST(NodeOnAFailingDisk, ATopicInAFailedDirectoryCanBeRecreatedAndTheOthersRecov
     EXPECT_EQ(node->produce(topic, 3).baseOffset, 0) << failsAtStart;
     node->stop();
     disk.failReads("");
-    node = std::make_unique<Running>(disk, both);
+    node = std::make_unique<RunningNode>(disk, both);
     ASSERT_EQ(node->refused, "");
     for (const std::string& name : topics) EXPECT_EQ(node->end(name), name == topic ? 3 : 10) << name << failsAtStart;
     EXPECT_EQ(directoriesIn(disk, "/b").size(), failed.size() - 1) << "the deleted topic's directory should be gone";
@@ -198,7 +198,7 @@ TEST(NodeOnAFailingDisk, ATopicInAFailedDirectoryCanBeRecreatedAndTheOthersRecov
 
 TEST(NodeOnAFailingDisk, AFailureDuringShutdownLeavesNoCleanShutdownMarker) {
   MemoryDisk disk;
-  Running node(disk);
+  RunningNode node(disk);
   ASSERT_EQ(node.create("orders"), ErrorCode::None);
   ASSERT_FALSE(node.produce("orders").error);
   node.node->close();

@@ -68,9 +68,9 @@ class LoopMeter final : public Clock, public Executor {
 
 /// Fills a new message. Its `target`-th list gets `length` entries. Enclosing and nested lists get one.
 /// Threading: one thread.
-class Crowd final : public protocol::test::Filler {
+class LongListFiller final : public protocol::test::Filler {
  public:
-  Crowd(std::int16_t version, std::size_t target, std::size_t length, bool sameNames)
+  LongListFiller(std::int16_t version, std::size_t target, std::size_t length, bool sameNames)
       : Filler(version), target_(target), length_(length), sameNames_(sameNames) {}
 
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
@@ -206,9 +206,9 @@ TEST_F(LoopTime, DISABLED_EachListOfEachRequest) {
           std::size_t length = protocol::kMaxRequestEntries;
           for (; length > 1000; length /= 2) {
             AnyMessage message(*api.request);
-            Crowd crowd(version, target, length, sameNames);
-            crowd.fill({message.get().object, api.request->ops});
-            path = crowd.path();
+            LongListFiller filler(version, target, length, sameNames);
+            filler.fill({message.get().object, api.request->ops});
+            path = filler.path();
             if (path.empty()) break;
             body = protocol::test::encodeAny(std::as_const(message).get(), version).value();
             AnyMessage decoded(*api.request);

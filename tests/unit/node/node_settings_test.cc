@@ -12,15 +12,15 @@ namespace {
 
 const TopicPartition kFirstOrders{"orders", 0};
 
-void alter(Running& node, image::ConfigResourceType type, const char* name, const char* key, const char* value) {
+void alter(RunningNode& node, image::ConfigResourceType type, const char* name, const char* key, const char* value) {
   node.node->context().controller.incrementalAlterConfigs(
       {{{static_cast<std::int8_t>(type), name, {{key, 0, value}}}}},
       [](const auto& response) { EXPECT_EQ(response.responses.at(0).errorCode, ErrorCode::None); });
-  node.settle();
+  node.advance();
 }
 
 /// Starts an append to "orders". Its outcome appears once the broker responds.
-std::shared_ptr<std::optional<ErrorCode>> startAppend(Running& node, std::int16_t acks) {
+std::shared_ptr<std::optional<ErrorCode>> startAppend(RunningNode& node, std::int16_t acks) {
   auto outcome = std::make_shared<std::optional<ErrorCode>>();
   node.node->context().replicas.append(kFirstOrders, batchOf({.valueBytes = 5000}), {.requiredAcks = acks},
                                        [outcome](const log::AppendResult& result) { *outcome = result.error.code(); });
@@ -34,20 +34,20 @@ std::int64_t survivors(std::uint64_t seed, const char* flushMessages) {
       {"log.dirs", "/data"}, {"log.flush.interval.messages", flushMessages}, {"log.index.size.max.bytes", indexBytes}};
   FaultyDisk disk(seed);
   {
-    Running node(disk, settings);
+    RunningNode node(disk, settings);
     EXPECT_EQ(node.create("orders"), ErrorCode::None);
     for (int i = 0; i < 3; ++i) {
       const auto outcome = startAppend(node, seed % 2 == 0 ? 1 : -1);
       node.worker.hold = true;  // no flush that starts later may help
-      node.settle();
+      node.advance();
       EXPECT_EQ(*outcome, ErrorCode::None);
       if (i < 2) node.worker.release();
     }
     disk.endProcessAfter(0);
   }
   disk.losePower();
-  Running again(disk, settings, "two");
-  again.settle();
+  RunningNode again(disk, settings, "two");
+  again.advance();
   return again.end("orders");
 }
 
@@ -62,12 +62,12 @@ TEST(NodeFlush, AcknowledgedRecordsSurviveAPowerLoss) {
 
 TEST(NodeFlush, AFailedSyncFailsTheRequestAndIsNeverRetried) {
   FaultyDisk disk(1);
-  Running node(disk);
+  RunningNode node(disk);
   ASSERT_EQ(node.create("orders"), ErrorCode::None);
   alter(node, image::ConfigResourceType::Topic, "orders", "flush.messages", "1");
   disk.failCall(klamm::test::DiskCall::Sync, "/data/orders-0", 0);
   const auto failed = startAppend(node, 1);
-  node.settle(std::chrono::seconds(2));
+  node.advance(std::chrono::seconds(2));
   EXPECT_EQ(*failed, ErrorCode::KafkaStorageError);
   EXPECT_EQ(*startAppend(node, 1), ErrorCode::KafkaStorageError);
 }
@@ -75,21 +75,21 @@ TEST(NodeFlush, AFailedSyncFailsTheRequestAndIsNeverRetried) {
 TEST(NodeFlush, TheSchedulerIntervalIsTheDefaultDelayAndCheckpointsKeepTheirIntervals) {
   for (const char* key : {"log.flush.offset.checkpoint.interval.ms", "log.flush.start.offset.checkpoint.interval.ms"}) {
     MemoryDisk disk;
-    Running node(disk, {{"log.dirs", "/data"}, {"log.flush.scheduler.interval.ms", "300"}, {key, "100"}});
+    RunningNode node(disk, {{"log.dirs", "/data"}, {"log.flush.scheduler.interval.ms", "300"}, {key, "100"}});
     ASSERT_EQ(node.create("orders"), ErrorCode::None);
     ASSERT_FALSE(node.produce("orders").error);
     ASSERT_TRUE(node.node->context().replicas.deleteRecords(kFirstOrders, 4));
-    node.settle(Millis(100));
+    node.advance(Millis(100));
     EXPECT_THAT(disk.text("/data/log-start-offset-checkpoint"), HasSubstr("orders 0 4"));
     EXPECT_THAT(disk.text("/data/recovery-point-offset-checkpoint"), HasSubstr("orders 0 0"));
-    node.settle(Millis(300));
+    node.advance(Millis(300));
     EXPECT_THAT(disk.text("/data/recovery-point-offset-checkpoint"), HasSubstr("orders 0 10"));
   }
 }
 
 TEST(NodeCompression, FollowsTheBrokerDefaultAndTheTopicAtRunTime) {
   MemoryDisk disk;
-  Running node(disk, {{"log.dirs", "/data"}, {"compression.gzip.level", "2"}, {"compression.lz4.level", "5"}});
+  RunningNode node(disk, {{"log.dirs", "/data"}, {"compression.gzip.level", "2"}, {"compression.lz4.level", "5"}});
   ASSERT_EQ(node.create("orders"), ErrorCode::None);
   const auto& compression = node.node->context().replicas.find(kFirstOrders)->log().config().compression;
   const auto describe = [&] {
@@ -135,7 +135,7 @@ class NodePreallocation : public testing::Test {
 TEST_F(NodePreallocation, ReservesSpaceUntilTheSegmentRollsOrCloses) {
   const auto probe = disk_->open(directory_ + "/probe", log::OpenMode::Create).value();
   if (platform::reserveSpace(probe->handle()->descriptor(), 1) != 0) GTEST_SKIP() << "cannot preallocate";
-  Running node(*disk_, {{"log.dirs", directory_ + "/data"}, {"log.segment.bytes", std::to_string(kSegmentBytes)}});
+  RunningNode node(*disk_, {{"log.dirs", directory_ + "/data"}, {"log.segment.bytes", std::to_string(kSegmentBytes)}});
   ASSERT_EQ(node.refused, "");
   ASSERT_EQ(node.create("orders"), ErrorCode::None);
   ASSERT_FALSE(node.produce("orders").error);

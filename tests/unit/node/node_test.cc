@@ -12,19 +12,19 @@ namespace {
 TEST(NodeStart, ServesRecordsWrittenBeforeAKill) {
   MemoryDisk disk;
   {
-    Running first(disk);
+    RunningNode first(disk);
     ASSERT_EQ(first.refused, "");
     ASSERT_EQ(first.create("orders"), ErrorCode::None);
     ASSERT_FALSE(first.produce("orders").error);
   }
-  Running second(disk);
+  RunningNode second(disk);
   EXPECT_EQ(second.end("orders"), 10);
 }
 
 TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsInAnotherDirectory) {
   MemoryDisk disk;
   {
-    Running node(disk, {{"log.dirs", "/a,/b"}});
+    RunningNode node(disk, {{"log.dirs", "/a,/b"}});
     for (const char* topic : {"orders", "payments", "users"}) ASSERT_EQ(node.create(topic), ErrorCode::None);
     node.stop();
   }
@@ -33,13 +33,13 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsInAnotherDirectory) {
         config::BrokerConfig::Entries{{"log.dirs", "/a,/b"}, {"metadata.log.dir", "/meta"}},
         config::BrokerConfig::Entries{{"log.dirs", "/new,/a,/b"}}}) {
     const auto before = directoriesIn(disk, "/a");
-    const Running refused(disk, settings);
+    const RunningNode refused(disk, settings);
     EXPECT_THAT(refused.refused, AllOf(HasSubstr("/a holds a metadata log"), HasSubstr("metadata.log.dir=/a")));
     EXPECT_EQ(directoriesIn(disk, "/a"), before);
   }
-  const Running without(disk, {{"log.dirs", "/b"}});
+  const RunningNode without(disk, {{"log.dirs", "/b"}});
   EXPECT_THAT(without.refused, HasSubstr("no metadata log for them"));
-  Running again(disk, {{"log.dirs", "/b,/a"}, {"metadata.log.dir", "/a"}});
+  RunningNode again(disk, {{"log.dirs", "/b,/a"}, {"metadata.log.dir", "/a"}});
   EXPECT_EQ(again.refused, "");
   EXPECT_EQ(again.end("users"), 0);
 }
@@ -48,7 +48,7 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsDamaged) {
   for (const bool clean : {true, false}) {
     MemoryDisk disk;
     {
-      Running node(disk);
+      RunningNode node(disk);
       for (const char* topic : {"orders", "payments"}) {
         ASSERT_EQ(node.create(topic), ErrorCode::None);
         ASSERT_FALSE(node.produce(topic).error);
@@ -62,12 +62,12 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsDamaged) {
          bit += 997) {  // skips the first batch's header up to and including the CRC
       MemoryDisk damaged(disk);
       damaged.flipBit(log, bit);
-      const Running refused(damaged);
+      const RunningNode refused(damaged);
       if (refused.refused.empty()) continue;  // the bit is in a field that no checksum covers: offset, length or epoch
       ASSERT_THAT(refused.refused, HasSubstr("damaged")) << bit;
       ASSERT_EQ(directoriesIn(damaged, "/data"), directories) << bit;
       damaged.flipBit(log, bit);
-      Running again(damaged);
+      RunningNode again(damaged);
       ASSERT_EQ(again.end("orders"), 10) << bit << again.refused;
     }
   }
@@ -79,12 +79,12 @@ TEST(NodeStart, ADamagedMetadataLogIsRejectedOnEveryAttempt) {
   for (const bool clean : {true, false}) {
     MemoryDisk disk;
     {
-      Running node(disk);
+      RunningNode node(disk);
       for (const char* topic : {"orders", "payments"}) {
         ASSERT_EQ(node.create(topic), ErrorCode::None);
         ASSERT_FALSE(node.produce(topic).error);
       }
-      node.settle(std::chrono::seconds(6));  // the recovery points are written
+      node.advance(std::chrono::seconds(6));  // the recovery points are written
       if (clean) node.stop();
     }
     const auto directories = directoriesIn(disk, "/data");
@@ -93,7 +93,7 @@ TEST(NodeStart, ADamagedMetadataLogIsRejectedOnEveryAttempt) {
         MemoryDisk damaged(disk);
         damaged.flipBit(log, bit);
         for (int attempt = 0; attempt < 3; ++attempt) {
-          const Running node(damaged, {{"log.dirs", "/data"}}, boot);
+          const RunningNode node(damaged, {{"log.dirs", "/data"}}, boot);
           ASSERT_EQ(directoriesIn(damaged, "/data"), directories) << clean << boot << bit << node.refused;
           if (node.refused.empty()) break;
         }
@@ -106,7 +106,7 @@ TEST(NodeStart, PartitionsOfAMissingLogDirectoryAreNotRecreated) {
   MemoryDisk disk;
   const config::BrokerConfig::Entries both{{"log.dirs", "/a,/b"}};
   {
-    Running node(disk, both);
+    RunningNode node(disk, both);
     for (const char* topic : {"one", "two", "three", "four"}) {
       ASSERT_EQ(node.create(topic), ErrorCode::None);
       ASSERT_FALSE(node.produce(topic).error);
@@ -117,9 +117,9 @@ TEST(NodeStart, PartitionsOfAMissingLogDirectoryAreNotRecreated) {
   ASSERT_TRUE(without.removeAll("/b"));
   const auto left = directoriesIn(without, "/a");
   for (int start = 0; start < 3; ++start) {
-    Running node(without, start == 1 ? config::BrokerConfig::Entries{{"log.dirs", "/a"}} : both);
+    RunningNode node(without, start == 1 ? config::BrokerConfig::Entries{{"log.dirs", "/a"}} : both);
     ASSERT_EQ(node.refused, "");
-    node.settle(std::chrono::seconds(6));
+    node.advance(std::chrono::seconds(6));
     EXPECT_EQ(directoriesIn(without, "/a"), left);
     for (const char* topic : {"one", "two", "three", "four"})
       EXPECT_EQ(node.end(topic),
@@ -134,7 +134,7 @@ TEST(NodeStart, APartitionWhoseDirectoryIsGoneIsServedAgainWhenItsDirectoryIsBac
   const std::vector<std::string> topics{"one", "two", "three", "four"};
   MemoryDisk disk;
   {
-    Running node(disk, all);
+    RunningNode node(disk, all);
     for (const std::string& topic : topics) ASSERT_EQ(node.create(topic), ErrorCode::None);
   }
   std::vector<std::string> elsewhere;  // topics outside /a
@@ -145,19 +145,19 @@ TEST(NodeStart, APartitionWhoseDirectoryIsGoneIsServedAgainWhenItsDirectoryIsBac
   }
   ASSERT_GE(elsewhere.size(), 2U);
   for (int start = 0; start < 2; ++start) {
-    Running without(disk, {{"log.dirs", "/a"}});
+    RunningNode without(disk, {{"log.dirs", "/a"}});
     ASSERT_EQ(without.refused, "");
     for (const std::string& topic : elsewhere)
       EXPECT_EQ(without.end(topic), -56) << "the topic may have records in /b or /c";
   }
-  Running again(disk, all);
+  RunningNode again(disk, all);
   for (const std::string& topic : topics) EXPECT_EQ(again.end(topic), 0) << topic;
 }
 
 TEST(NodeStart, FailsOnAnUnreadableSectorWithoutLosingRecords) {
   MemoryDisk disk;
   {
-    Running node(disk);
+    RunningNode node(disk);
     ASSERT_EQ(node.create("orders"), ErrorCode::None);
     ASSERT_FALSE(node.produce("orders").error);
   }
@@ -165,11 +165,11 @@ TEST(NodeStart, FailsOnAnUnreadableSectorWithoutLosingRecords) {
                            "recovery-point-offset-checkpoint", "orders-0/partition.metadata", "meta.properties"}) {
     MemoryDisk failing(disk);
     failing.failReads(file);
-    const Running refused(failing);
+    const RunningNode refused(failing);
     if (refused.refused.empty()) continue;  // the sector was not read
     EXPECT_THAT(refused.refused, HasSubstr("Input/output error")) << file;
     failing.failReads("");
-    Running again(failing);
+    RunningNode again(failing);
     EXPECT_EQ(again.end("orders"), 10) << file << again.refused;
   }
 }
@@ -179,10 +179,10 @@ TEST(NodeStart, AFirstStartOnAFullDiskCanBeRetried) {
     MemoryDisk disk;
     disk.setSpace(space);
     {
-      const Running full(disk);
+      const RunningNode full(disk);
     }
     disk.setSpace(std::nullopt);
-    Running again(disk);
+    RunningNode again(disk);
     ASSERT_EQ(again.refused, "") << space;
     ASSERT_EQ(again.create("orders"), ErrorCode::None) << space;
   }
@@ -193,38 +193,38 @@ TEST(NodeStart, RewritesAnEmptyMetaPropertiesOrExplainsHowToFixIt) {
   disk.put("/data/meta.properties", "");
   ASSERT_TRUE(disk.createDirectory("/data"));
   {
-    Running first(disk);
+    RunningNode first(disk);
     ASSERT_EQ(first.refused, "");
     ASSERT_EQ(first.create("orders"), ErrorCode::None);
   }
   const std::string right = disk.text("/data/meta.properties");
   disk.put("/data/meta.properties", "");
-  EXPECT_THAT(Running(disk).refused, HasSubstr("Write these three lines"));
+  EXPECT_THAT(RunningNode(disk).refused, HasSubstr("Write these three lines"));
   disk.put("/data/meta.properties", right);
-  EXPECT_EQ(Running(disk).refused, "");
+  EXPECT_EQ(RunningNode(disk).refused, "");
 }
 
 TEST(NodeStart, TwoNodesNeverShareAMetadataDirectory) {
   MemoryDisk disk;
-  Running first(disk, {{"log.dirs", "/a"}, {"metadata.log.dir", "/m"}});
+  RunningNode first(disk, {{"log.dirs", "/a"}, {"metadata.log.dir", "/m"}});
   ASSERT_EQ(first.refused, "");
-  const Running second(disk, {{"log.dirs", "/b"}, {"metadata.log.dir", "/m"}});
+  const RunningNode second(disk, {{"log.dirs", "/b"}, {"metadata.log.dir", "/m"}});
   EXPECT_THAT(second.refused, HasSubstr("another broker is using this directory"));
 }
 
 TEST(NodeStart, ARecreatedTopicInheritsNothingFromTheDeletedOne) {
   MemoryDisk disk;
   {
-    Running node(disk);
+    RunningNode node(disk);
     ASSERT_EQ(node.create("orders"), ErrorCode::None);
     for (int i = 0; i < 10; ++i) ASSERT_FALSE(node.produce("orders").error);
     ASSERT_TRUE(node.node->context().replicas.deleteRecords({"orders", 0}, 80));
-    node.settle(std::chrono::seconds(6));  // the checkpoints are written
+    node.advance(std::chrono::seconds(6));  // the checkpoints are written
     ASSERT_EQ(node.erase("orders"), ErrorCode::None);
     ASSERT_EQ(node.create("orders"), ErrorCode::None);
     for (int i = 0; i < 9; ++i) ASSERT_FALSE(node.produce("orders").error);
   }
-  Running again(disk);
+  RunningNode again(disk);
   EXPECT_EQ(again.offset("orders", -2), 0);
   EXPECT_EQ(again.end("orders"), 90);
 }
@@ -235,7 +235,7 @@ TEST(NodeStart, RemovesADeletedTopicsLeftoverDirectorySoTheNameCanBeReused) {
   const std::string directory = "/data/" + name + "-0";
   std::map<std::string, MemoryDisk::Bytes> left;
   {
-    Running node(disk);
+    RunningNode node(disk);
     ASSERT_EQ(node.create(name), ErrorCode::None);
     ASSERT_FALSE(node.produce(name).error);
     left = disk.contents();
@@ -244,7 +244,7 @@ TEST(NodeStart, RemovesADeletedTopicsLeftoverDirectorySoTheNameCanBeReused) {
   ASSERT_TRUE(disk.createDirectory(directory));  // the crash came before the directory was renamed
   for (const auto& [path, bytes] : left)
     if (path.starts_with(directory + "/")) disk.put(path, asText(bytes));
-  Running again(disk);
+  RunningNode again(disk);
   EXPECT_EQ(directoriesIn(disk, "/data"), std::vector<std::string>{"__cluster_metadata-0"});
   EXPECT_EQ(again.create(name), ErrorCode::None);
   EXPECT_EQ(again.produce(name).baseOffset, 0);
@@ -254,7 +254,7 @@ TEST(NodeStart, OpensARecreatedTopicOverItsOldDirectoryWithoutAnError) {
   MemoryDisk disk;
   const std::string idFile = "/data/orders-0/partition.metadata";
   {
-    Running node(disk);
+    RunningNode node(disk);
     ASSERT_EQ(node.create("orders"), ErrorCode::None);
     ASSERT_FALSE(node.produce("orders").error);
     const std::string oldId = disk.text(idFile);
@@ -263,7 +263,7 @@ TEST(NodeStart, OpensARecreatedTopicOverItsOldDirectoryWithoutAnError) {
     node.stop();
     disk.put(idFile, oldId);
   }
-  Running again(disk);
+  RunningNode again(disk);
   EXPECT_THAT(again.errors, testing::IsEmpty());
   EXPECT_EQ(again.end("orders"), 0);
   again.stop();
@@ -273,16 +273,16 @@ TEST(NodeStart, OpensARecreatedTopicOverItsOldDirectoryWithoutAnError) {
 TEST(NodeStart, ADamagedPartitionIsNotReadRepeatedly) {
   MemoryDisk disk;
   {
-    Running node(disk);
+    RunningNode node(disk);
     for (const char* topic : {"orders", "payments"}) ASSERT_EQ(node.create(topic), ErrorCode::None);
     for (int i = 0; i < 3; ++i) ASSERT_FALSE(node.produce("orders").error);
   }
   disk.flipBit("/data/orders-0/00000000000000000000.log", 800);
-  Running node(disk);
+  RunningNode node(disk);
   EXPECT_EQ(node.end("orders"), -static_cast<std::int64_t>(ErrorCode::KafkaStorageError));
   EXPECT_EQ(node.end("payments"), 0);
   const int reads = disk.reads();
-  node.settle(std::chrono::seconds(20));
+  node.advance(std::chrono::seconds(20));
   EXPECT_EQ(disk.reads(), reads) << "should not reread the log, which could block the node for a long time";
   EXPECT_EQ(node.erase("orders"), ErrorCode::None);
   EXPECT_EQ(node.create("orders"), ErrorCode::None);
@@ -292,16 +292,16 @@ TEST(NodeStart, ADamagedPartitionIsNotReadRepeatedly) {
 TEST(NodeStart, ADamagedOffsetsPartitionIsNotReadRepeatedly) {
   MemoryDisk disk;
   {
-    Running node(disk);
+    RunningNode node(disk);
     ASSERT_EQ(node.create("__consumer_offsets"), ErrorCode::None);
     for (int i = 0; i < 3; ++i) ASSERT_FALSE(node.produce("__consumer_offsets").error);
     node.stop();
   }
   disk.flipBit("/data/__consumer_offsets-0/00000000000000000000.log", 800);
-  Running node(disk);
-  node.settle();
+  RunningNode node(disk);
+  node.advance();
   const int reads = disk.reads();
-  node.settle(std::chrono::seconds(20));
+  node.advance(std::chrono::seconds(20));
   EXPECT_EQ(disk.reads(), reads);
 }
 
@@ -311,10 +311,10 @@ TEST(NodeStart, DamageToAnAuxiliaryFileLosesNoRecords) {
   for (const bool clean : {true, false}) {
     MemoryDisk disk;
     {
-      Running node(disk);
+      RunningNode node(disk);
       ASSERT_EQ(node.create("orders"), ErrorCode::None);
       ASSERT_FALSE(node.produce("orders").error);
-      node.settle(std::chrono::seconds(6));
+      node.advance(std::chrono::seconds(6));
       if (clean) node.stop();
     }
     for (const std::string& path : disk.paths()) {
@@ -326,7 +326,7 @@ TEST(NodeStart, DamageToAnAuxiliaryFileLosesNoRecords) {
           damaged.flipBit(path, bit);
         else
           damaged.put(path, "");
-        Running node(damaged);
+        RunningNode node(damaged);
         if (!node.refused.empty()) {
           ASSERT_THAT(node.refused, HasSubstr("/data")) << path << " bit " << bit;
           continue;
@@ -341,10 +341,10 @@ TEST(NodeStart, DamageToAnAuxiliaryFileLosesNoRecords) {
 
 TEST(NodeStart, ASoleVoterIgnoresADamagedQuorumStateOrOneWithTheLargestEpoch) {
   MemoryDisk disk;
-  ASSERT_EQ(Running(disk).create("orders"), ErrorCode::None);
+  ASSERT_EQ(RunningNode(disk).create("orders"), ErrorCode::None);
   for (const std::string& state : {std::string(), raft::ElectionState{.leaderEpoch = INT32_MAX}.toJson()}) {
     disk.put("/data/__cluster_metadata-0/quorum-state", state);
-    Running node(disk);
+    RunningNode node(disk);
     ASSERT_EQ(node.refused, "");
     EXPECT_EQ(node.end("orders"), 0);
   }
@@ -355,7 +355,7 @@ class Advice : public testing::Test {
  protected:
   using Entries = config::BrokerConfig::Entries;
   Advice() {
-    Running node(backup_, {{"log.dirs", "/a,/b"}});
+    RunningNode node(backup_, {{"log.dirs", "/a,/b"}});
     EXPECT_EQ(node.create("orders"), ErrorCode::None);
     EXPECT_EQ(node.create("payments"), ErrorCode::None);
     for (int i = 0; i < 3; ++i) EXPECT_FALSE(node.produce("orders").error);
@@ -421,33 +421,34 @@ TEST_F(Advice, InAStartupErrorWorksWhenFollowed) {
       {[&] { damage(metadata); }, "Restore the file from a backup", [&] { restore(metadata, metadata); }},
       {[&] { damage(metadata); }, "truncate the file to", [&] { truncateAsAdvised(metadata); }},
   };
-  for (const auto& one : cases) {
-    SCOPED_TRACE(&one - cases);
+  for (const auto& testCase : cases) {
+    SCOPED_TRACE(&testCase - cases);
     disk_.emplace(backup_);
     settings = {{"log.dirs", "/a,/b"}};
-    one.mistake();
+    testCase.mistake();
     {
-      const Running failed(*disk_, settings);
+      const RunningNode failed(*disk_, settings);
       message_ = failed.errors.empty() ? failed.refused : failed.errors.front();
     }
-    ASSERT_THAT(message_, HasSubstr(one.advice));
-    one.remedy();
-    Running node(*disk_, settings);
+    ASSERT_THAT(message_, HasSubstr(testCase.advice));
+    testCase.remedy();
+    RunningNode node(*disk_, settings);
     ASSERT_EQ(node.refused, "");
-    EXPECT_EQ(node.end("orders"), one.records);
+    EXPECT_EQ(node.end("orders"), testCase.records);
   }
 }
 
 TEST_F(Advice, ForAClusterMemberWorksWhenFollowed) {
   const Entries member{
       {"log.dirs", "/c,/d"}, {"process.roles", "broker"}, {"controller.quorum.voters", "2@localhost:1"}};
-  EXPECT_THAT(Running(backup_, member, "one", true).refused, HasSubstr("klamm storage format"));
+  EXPECT_THAT(RunningNode(backup_, member, "one", true).refused, HasSubstr("klamm storage format"));
   ASSERT_TRUE(raft::formatDirectory(backup_, "/c", {.owner = {clusterId_, 1, Uuid{1, 1}}}, 0));
-  EXPECT_EQ(Running(backup_, member, "one", true).refused, "");
+  EXPECT_EQ(RunningNode(backup_, member, "one", true).refused, "");
   ASSERT_TRUE(backup_.createDirectory("/d/__cluster_metadata-0"));
-  EXPECT_THAT(Running(backup_, member, "one", true).refused, HasSubstr("move the outdated __cluster_metadata-0 away"));
+  EXPECT_THAT(RunningNode(backup_, member, "one", true).refused,
+              HasSubstr("move the outdated __cluster_metadata-0 away"));
   ASSERT_TRUE(backup_.removeAll("/d/__cluster_metadata-0"));
-  EXPECT_EQ(Running(backup_, member, "one", true).refused, "");
+  EXPECT_EQ(RunningNode(backup_, member, "one", true).refused, "");
 }
 
 TEST(ReplicaFetcherStates, MatchTheChart) {

@@ -18,7 +18,7 @@ using klamm::test::VirtualLoop;
 
 /// Captures the response to one request. Threading: one thread.
 template <class Response>
-class Kept final : public server::ResponseTarget {
+class CapturingTarget final : public server::ResponseTarget {
  public:
   void respond(protocol::ConstMessage body, std::int16_t) override {
     response = *static_cast<const Response*>(body.object);
@@ -62,8 +62,8 @@ class ServingNode {
   }
 
   template <class Request>
-  std::shared_ptr<Kept<typename Request::Response>> serve(const Request& request, std::int16_t version) {
-    const auto kept = std::make_shared<Kept<typename Request::Response>>();
+  std::shared_ptr<CapturingTarget<typename Request::Response>> serve(const Request& request, std::int16_t version) {
+    const auto kept = std::make_shared<CapturingTarget<typename Request::Response>>();
     request_.api = Request::kApiKey;
     request_.apiVersion = version;
     server::ResponseSlot slot(kept);

@@ -26,10 +26,10 @@ using testing::AllOf;
 using testing::HasSubstr;
 
 /// A node that a test may kill (by destroying it) and start again on the same disk.
-class Running {
+class RunningNode {
  public:
-  explicit Running(log::Disk& disk, const config::BrokerConfig::Entries& settings = {{"log.dirs", "/data"}},
-                   const std::string& bootId = "one", bool hasNetwork = false)
+  explicit RunningNode(log::Disk& disk, const config::BrokerConfig::Entries& settings = {{"log.dirs", "/data"}},
+                       const std::string& bootId = "one", bool hasNetwork = false)
       : config_(config::BrokerConfig::make(settings).value()) {
     Node::Options options{.config = config_, .disk = disk, .worker = worker, .loop = loop, .random = *random_};
     options.log = Log([this](LogLevel, std::string_view line) { errors.emplace_back(line); }, LogLevel::Error);
@@ -43,7 +43,7 @@ class Running {
       refused = started.error().context();
   }
   /// Runs posted tasks and advances time a little.
-  void settle(Millis by = Millis(10)) { loop.advance(by); }
+  void advance(Millis by = Millis(10)) { loop.advance(by); }
   /// Creates a topic. Returns RequestTimedOut if the response is still pending.
   ErrorCode create(const std::string& name, std::int32_t partitions = 1) {
     protocol::CreateTopicsRequest request;
@@ -56,7 +56,7 @@ class Running {
     node->context().controller.createTopics(std::move(request), [reply](protocol::CreateTopicsResponse response) {
       *reply = response.topics[0].errorCode;
     });
-    settle();
+    advance();
     return *reply;
   }
   ErrorCode erase(const std::string& name) {
@@ -66,7 +66,7 @@ class Running {
     ErrorCode reply = ErrorCode::RequestTimedOut;
     node->context().controller.deleteTopics(
         std::move(request), [&](protocol::DeleteTopicsResponse response) { reply = response.responses[0].errorCode; });
-    settle();
+    advance();
     return reply;
   }
   log::AppendResult produce(const std::string& topic, int records = 10) {

@@ -131,7 +131,7 @@ TEST_F(ReplicaManagerTest, AcksAllTimesOutWhenAFollowerIsSilent) {
   EXPECT_EQ(appended_[0].error.code(), ErrorCode::RequestTimedOut);
 }
 
-/// Slices reads the clock after each step. With a tick, the time that passes therefore counts the steps.
+/// TimeSlicer reads the clock after each step. With a tick, the time that passes therefore counts the steps.
 TEST_F(ReplicaManagerTest, TheWorkForWaitingAppendsIsProportionalToTheirNumber) {
   constexpr int kAppends = 500;
   constexpr Duration kStep = std::chrono::nanoseconds(1);

@@ -411,7 +411,7 @@ TEST_F(ServerTest, RateLimitsLogLinesPerClient) {
 TEST_F(ServerTest, ClientsBeyondTheTrackingLimitShareOneLogQuota) {
   for (int i = 0; i < 1'100; ++i) {
     const std::string address = "10.1." + std::to_string(i / 256) + "." + std::to_string(i % 256);
-    const ServedClient served(address);
+    const ClientLogScope served(address);
     log_.warn("of {}", address);
   }
   EXPECT_EQ(lines_.size(), 1'020U);

@@ -17,8 +17,8 @@ using Values = std::vector<std::string>;
 using namespace config_ranges;
 
 constexpr config::ConfigRow kGroupRows[] = {
-#define KLAMM_GROUP(name, type, defaultValue, range, acts, synonym, doc) \
-  {{name, ConfigType::type, defaultValue, range}, config::Acts::acts, config::Update::Cluster, synonym},
+#define KLAMM_GROUP(name, type, defaultValue, range, support, synonym, doc) \
+  {{name, ConfigType::type, defaultValue, range}, config::Support::support, config::Update::Cluster, synonym},
 #include "config/group_keys.def"
 #undef KLAMM_GROUP
 };
