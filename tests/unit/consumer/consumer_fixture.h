@@ -240,12 +240,12 @@ struct FakeBroker {
         auto& entry = result.topics.emplace_back();
         entry.name = topic.name;
         for (const std::int32_t partition : topic.partitionIndexes) {
-          auto& result = entry.partitions.emplace_back();
-          result.partitionIndex = partition;
+          auto& stored = entry.partitions.emplace_back();
+          stored.partitionIndex = partition;
           const auto found = committed.find({topic.name, partition});
-          result.committedOffset = found == committed.end() ? -1 : found->second.offset;
-          result.committedLeaderEpoch = found == committed.end() ? -1 : found->second.leaderEpoch.value_or(-1);
-          result.metadata = found == committed.end() ? "" : found->second.metadata;
+          stored.committedOffset = found == committed.end() ? -1 : found->second.offset;
+          stored.committedLeaderEpoch = found == committed.end() ? -1 : found->second.leaderEpoch.value_or(-1);
+          stored.metadata = found == committed.end() ? "" : found->second.metadata;
         }
       }
       call.respond(response);
