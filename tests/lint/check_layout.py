@@ -16,7 +16,7 @@ import standard_headers
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCT = ["libclient/src", "broker-ref/src", "tools", "bindings/c/src"]
 PYTHON = ROOT / "bindings" / "python"
-GENERATED_MODULES = {"_c", "_native"}  # the build makes them
+GENERATED_MODULES = {"_c", "_constants", "_native"}  # the build makes them
 # A definition starts in the first column. Its name is the first thing that a parenthesis follows.
 MEMBER_DEFINITION = re.compile(r"^(?:[\w\[][^\n(=]*?[ *&])?((?:[A-Z]\w*::)+)~?\w+\(", re.M)
 NAMESPACE = re.compile(r"^namespace ([\w:]+)", re.M)
