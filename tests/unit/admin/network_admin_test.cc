@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "network_admin_fixture.h"
 #include "protocol/02_list_offsets.h"
+#include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/15_describe_groups.h"

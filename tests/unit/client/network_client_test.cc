@@ -64,7 +64,7 @@ TEST_F(NetworkClientTest, GivesUpWhenNoBootstrapNameCanBeResolvedInTime) {
 TEST(BootstrapNames, NeverFailOnceAnyNameResolves) {
   const TimePoint begin = TimePoint(std::chrono::hours(1));
   const Error reason(ErrorCode::ResolveFailed, "x: no address");
-  BootstrapNames names(2, std::chrono::seconds(1));
+  BootstrapResolution names(2, std::chrono::seconds(1));
   names.unresolved(-1, begin, reason);
   names.unresolved(-1, begin + std::chrono::seconds(9), reason);
   EXPECT_FALSE(names.failure()) << "the other name has not been tried yet";
@@ -74,7 +74,7 @@ TEST(BootstrapNames, NeverFailOnceAnyNameResolves) {
 }
 
 TEST(BootstrapNames, NeverFailWithoutATimeout) {
-  BootstrapNames names(1, {});
+  BootstrapResolution names(1, {});
   for (int hour = 0; hour < 9; ++hour)
     names.unresolved(-1, TimePoint(std::chrono::hours(hour)), ErrorCode::ResolveFailed);
   EXPECT_FALSE(names.failure());
