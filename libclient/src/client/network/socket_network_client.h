@@ -13,7 +13,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "client/config/client_settings.h"
-#include "client/network/bootstrap_names.h"
+#include "client/network/bootstrap_resolution.h"
 #include "client/network/broker_connection.h"
 #include "client/network/network_client.h"
 

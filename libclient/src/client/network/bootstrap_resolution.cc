@@ -1,4 +1,4 @@
-#include "client/network/bootstrap_names.h"
+#include "client/network/bootstrap_resolution.h"
 
 #include <fmt/format.h>
 
