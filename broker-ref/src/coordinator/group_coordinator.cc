@@ -364,6 +364,8 @@ bool GroupCoordinator::listMore(const std::shared_ptr<PendingList>& listing) {
         return groups.list(listing->filter, listing->from, std::move(part));
       });
     }
+  } else {
+    listing->from.clear();  // the partition may have moved since the last page
   }
   if (listing->from.empty()) ++listing->partition;
   return true;

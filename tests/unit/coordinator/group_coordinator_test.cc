@@ -192,6 +192,19 @@ TEST_F(Coordinator, ListsThousandsOfGroupsWithoutOmissionsOrDuplicates) {
   EXPECT_EQ(listed.size(), kGroups);
 }
 
+TEST_F(Coordinator, FinishesAListIfItLosesThePartitionBetweenTwoPages) {
+  topics_.add(std::string(kOffsetsTopic), 100, /*partitions=*/1);
+  publishMetadata();
+  for (int i = 0; i < 5'000; ++i) ASSERT_EQ(commit("g" + std::to_string(i)), ErrorCode::None);
+  loop_.setTick(TimeSlicer::kSlice);  // the list yields after two pages
+  std::optional<ErrorCode> error;
+  coordinator_->list({}, [&](const protocol::ListGroupsResponse& response) { error = response.errorCode; });
+  ASSERT_FALSE(error);
+  topics_.add(std::string(kOffsetsTopic), 100, /*partitions=*/1, [](std::int32_t) { return kThisBroker + 1; });
+  publishMetadata();
+  EXPECT_EQ(error, ErrorCode::None);
+}
+
 TEST_F(Coordinator, ALargeGroupGetsItsAssignmentFromTheComputeThread) {
   std::vector<std::string> topics = {"t"};
   while (topics.size() < config_.maxAssignedOnLoop) topics.push_back(std::to_string(topics.size()));
