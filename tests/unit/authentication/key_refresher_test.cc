@@ -37,7 +37,9 @@ TEST(KeyRefresher, KeepsTheKeysWhileFetchesFailAndCancelsOneThatHangs) {
   std::promise<void> hanging;
   int fetches = 0;
   const auto fetch = [&](const std::atomic<bool>& cancelled) -> Result<std::string> {
-    if (++fetches <= 2) return fetches == 1 ? R"({"keys": []})" : "<html>";
+    ++fetches;
+    if (fetches == 1) return R"({"keys": []})";
+    if (fetches == 2) return "<html>";
     hanging.set_value();
     while (!cancelled) std::this_thread::sleep_for(1ms);
     return fail(ErrorCode::NetworkException);

@@ -17,8 +17,11 @@ std::string scrape(const std::string& url) {
   const auto socket = test::Socket::connect(static_cast<std::uint16_t>(std::stoi(url.substr(url.rfind(':') + 1))));
   socket.send("GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n");
   std::string page;
-  for (std::string part; !(part = socket.read().value_or("")).empty();) page += part;
-  return page;
+  while (true) {
+    const std::string part = socket.read().value_or("");
+    if (part.empty()) return page;
+    page += part;
+  }
 }
 
 TEST(MetricsEndpoint, ReportsAStuckLoopInsteadOfWaitingForIt) {

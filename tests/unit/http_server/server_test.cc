@@ -73,8 +73,11 @@ class HttpServer : public testing::Test {
   }
   static std::string readAll(const Socket& socket) {
     std::string all;
-    for (std::string part; !(part = socket.read().value_or("")).empty();) all += part;
-    return all;
+    while (true) {
+      const std::string part = socket.read().value_or("");
+      if (part.empty()) return all;
+      all += part;
+    }
   }
   std::string exchange(const std::string& bytes) const { return readAll(send(bytes)); }
 
@@ -193,8 +196,11 @@ TEST_F(HttpServer, DropsTheOldestOfTooManyUnreadResponses) {
 TEST_F(HttpServer, EndsARequestThatKeepsTrickling) {
   start(Millis(200));
   const Socket socket = send("GET /");
-  int sent = 0;
-  while (++sent < 3000 && socket.isSilentFor(Millis(10))) socket.send("a");
+  int sent = 1;
+  while (sent < 3000 && socket.isSilentFor(Millis(10))) {
+    socket.send("a");
+    ++sent;
+  }
   EXPECT_LT(sent, 3000);
 }
 

@@ -51,7 +51,8 @@ class LargeRequests : public NodeRequests {
     remove.topics.push_back({.name = name});
     protocol::CreateTopicsRequest create;
     create.topics.push_back({.name = name, .numPartitions = partitions, .replicationFactor = 1});
-    remove.timeoutMs = create.timeoutMs = 60'000;
+    remove.timeoutMs = 60'000;
+    create.timeoutMs = 60'000;
     const auto removed = serve(remove, 6);
     while (removed->responses == 0 && loop_.runOne()) {
     }
@@ -85,7 +86,9 @@ TEST_F(LargeRequests, SlicesRequestsWithManyPartitions) {
   protocol::ListOffsetsRequest offsets;
   protocol::DeleteRecordsRequest records;
   protocol::OffsetForLeaderEpochRequest epochs;
-  offsets.topics.emplace_back().name = records.topics.emplace_back().name = epochs.topics.emplace_back().topic = "t";
+  offsets.topics.emplace_back().name = "t";
+  records.topics.emplace_back().name = "t";
+  epochs.topics.emplace_back().topic = "t";
   for (int i = 0; i < kMany; ++i) {
     offsets.topics[0].partitions.emplace_back().partitionIndex = i;
     records.topics[0].partitions.emplace_back().partitionIndex = i;
@@ -122,9 +125,12 @@ TEST_F(LargeRequests, SlicesOffsetCommitAndOffsetDelete) {
   createTopic("t", 1);
   protocol::OffsetCommitRequest commit;
   protocol::OffsetDeleteRequest remove;
-  commit.groupId = remove.groupId = "g";
+  commit.groupId = "g";
+  remove.groupId = "g";
   for (int i = 0; i < kMany; ++i) {
-    commit.topics.emplace_back().name = remove.topics.emplace_back().name = i % 2 == 0 ? "t" : "unknown";
+    const char* topic = i % 2 == 0 ? "t" : "unknown";
+    commit.topics.emplace_back().name = topic;
+    remove.topics.emplace_back().name = topic;
     commit.topics.back().partitions.emplace_back();
     remove.topics.back().partitions.emplace_back();
   }
@@ -193,7 +199,9 @@ TEST_F(LargeRequests, SlicesTopicCreationGrowthAndDeletion) {
   protocol::CreateTopicsRequest create;
   protocol::CreatePartitionsRequest grow;
   protocol::DeleteTopicsRequest remove;
-  create.timeoutMs = grow.timeoutMs = remove.timeoutMs = 60'000;
+  create.timeoutMs = 60'000;
+  grow.timeoutMs = 60'000;
+  remove.timeoutMs = 60'000;
   for (int i = 0; i < 500; ++i) {
     create.topics.push_back({.name = nameOf(i), .numPartitions = 1, .replicationFactor = 1});
     grow.topics.push_back({.name = nameOf(i), .count = 2, .assignments = std::nullopt});
@@ -446,7 +454,8 @@ TEST_F(LargeRequests, ASessionThatContinuesInAnOlderVersionGetsNoDivergingEpoch)
       fetch.topics.emplace_back(protocol::FetchRequest::FetchTopic{.topic = "t"}).partitions.emplace_back();
   partition.fetchOffset = 5;
   partition.lastFetchedEpoch = 0;
-  partition.partitionMaxBytes = fetch.maxBytes = 1000;
+  partition.partitionMaxBytes = 1000;
+  fetch.maxBytes = 1000;
   fetch.sessionEpoch = 0;
   const auto first = responseTo(fetch, 12);
   EXPECT_EQ(first.responses.at(0).partitions.at(0).divergingEpoch.endOffset, 0);

@@ -101,7 +101,8 @@ class LongListFiller final : public protocol::test::Filler {
   }
   Presence array(const protocol::Field& f, protocol::MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;
-    const bool isTarget = !inside_ && seen_++ == target_;
+    const bool isTarget = !inside_ && seen_ == target_;
+    if (!inside_) ++seen_;
     if (isTarget) {
       inside_ = true;
       path_ = std::string(f.name);

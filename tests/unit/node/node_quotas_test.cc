@@ -132,9 +132,13 @@ TEST_F(NodeQuotas, SmallFetchQuota) {
   EXPECT_FALSE(consumer->isPaused());
 
   std::int32_t epoch = 2;
-  while (epoch < 10 && bytesOf(call(connect(), fetchOf(first.sessionId, epoch++))) > 0) {
+  while (epoch < 10) {
+    const auto fetched = call(connect(), fetchOf(first.sessionId, epoch));
+    ++epoch;
+    if (bytesOf(fetched) == 0) break;
   }
-  const auto empty = call(connect(), fetchOf(first.sessionId, epoch++));
+  const auto empty = call(connect(), fetchOf(first.sessionId, epoch));
+  ++epoch;
   EXPECT_EQ(bytesOf(empty), 0U) << "reconnecting does not evade the quota";
   EXPECT_EQ(empty.sessionId, first.sessionId);
   EXPECT_EQ(call(connect(), fetchOf(0, 0)).sessionId, 0);

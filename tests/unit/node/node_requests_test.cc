@@ -46,7 +46,8 @@ TEST_F(NodeRequests, AWriteOfShareStateThatRepeatsAPartitionFailsAfterOneTimeout
   ReplicaManager& replicas = node_->context().replicas;
   Partition* state = replicas.find({"__share_group_state", 0});
   PartitionAssignment assignment = state->assignment();
-  assignment.replicas = assignment.isr = {1, 2};
+  assignment.replicas = {1, 2};
+  assignment.isr = {1, 2};
   ++assignment.partitionEpoch;
   ASSERT_TRUE(replicas.apply(assignment, state->log().config()));
 

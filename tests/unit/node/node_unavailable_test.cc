@@ -26,7 +26,8 @@ class UnavailablePartition : public NodeRequests {
   /// Starts a new leader epoch with the peer in the ISR. The peer never fetches.
   void elect(std::int32_t leader) {
     PartitionAssignment next = partition().assignment();
-    next.replicas = next.isr = {node_->context().nodeId, kPeer};
+    next.replicas = {node_->context().nodeId, kPeer};
+    next.isr = {node_->context().nodeId, kPeer};
     next.leader = leader;
     ++next.leaderEpoch;
     ++next.partitionEpoch;
@@ -40,7 +41,8 @@ class UnavailablePartition : public NodeRequests {
     peer.fenced = false;
     peer.logDirs = {kPeerDirectory};
     protocol::PartitionChangeRecord change{.partitionId = 0, .topicId = current->topic("t")->id, .leader = kPeer};
-    change.replicas = change.isr = std::vector{kPeer};
+    change.replicas = std::vector{kPeer};
+    change.isr = std::vector{kPeer};
     change.directories = std::vector{directory};
     image::ImageBuilder builder(current);
     ASSERT_TRUE(builder.replay(protocol::encodeMetadata(peer, 3).value(), current->offset() + 1));

@@ -99,7 +99,10 @@ class PopulatedNode : private ServingNode {
   [[nodiscard]] int size() const noexcept { return size_; }
   [[nodiscard]] BrokerContext& context() { return node_->context(); }
   [[nodiscard]] Uuid topicId() { return context().image->topic("t")->id; }
-  [[nodiscard]] std::string newName() { return "name-" + std::to_string(++names_); }
+  [[nodiscard]] std::string newName() {
+    ++names_;
+    return "name-" + std::to_string(names_);
+  }
   /// Finding a group's coordinator takes time in proportion to the length of its id.
   [[nodiscard]] std::string newLongGroupId() {
     return newName() + std::string(static_cast<std::size_t>(10 * size_), 'g');
@@ -197,8 +200,9 @@ class PopulatedNode : private ServingNode {
 
   /// Registers a broker with many listeners and log directories. Returns its request, reduced to the last of each.
   protocol::BrokerRegistrationRequest newBroker() {
+    ++names_;
     protocol::BrokerRegistrationRequest broker{
-        .brokerId = 100 + ++names_, .clusterId = context().clusterId, .incarnationId = Uuid::random(*random_)};
+        .brokerId = 100 + names_, .clusterId = context().clusterId, .incarnationId = Uuid::random(*random_)};
     image::addSupportedFeatures(broker.features);
     for (int i = 0; i < 2 * size_; ++i) {
       broker.listeners.push_back({.name = fmt::format("L{:05}", i), .host = "host"});

@@ -37,7 +37,8 @@ TEST_F(ClientQuotaManagerTest, TheMostSpecificEntityWinsAndDecidesWhoSharesTheQu
   };
   EXPECT_FALSE(manager_.isEnabled(QuotaType::Produce));
   for (double rate = 0; const QuotaEntity& entity : fromLastToFirst) {
-    SCOPED_TRACE(rate += 1000);
+    rate += 1000;
+    SCOPED_TRACE(rate);
     now_ += 1h;
     set(entity, rate);
     EXPECT_EQ(use("u", "c", 12 * rate), 2s);

@@ -12,7 +12,8 @@ TEST(RequestMetrics, CountsOnlyTheErrorsThatAVersionCarries) {
   response.errorCode = ErrorCode::FetchSessionIdNotFound;
   auto& partitions = response.responses.emplace_back().partitions;
   partitions.resize(3);
-  partitions[0].errorCode = partitions[2].errorCode = ErrorCode::OffsetOutOfRange;
+  partitions[0].errorCode = ErrorCode::OffsetOutOfRange;
+  partitions[2].errorCode = ErrorCode::OffsetOutOfRange;
   EXPECT_EQ(errorsIn(protocol::asMessage(response), 6), (ErrorCounts{{ErrorCode::OffsetOutOfRange, 2}}));
   EXPECT_EQ(errorsIn(protocol::asMessage(response), 7),
             (ErrorCounts{{ErrorCode::OffsetOutOfRange, 2}, {ErrorCode::FetchSessionIdNotFound, 1}}));

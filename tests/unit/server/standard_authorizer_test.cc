@@ -41,10 +41,12 @@ class StandardAuthorizerTest : public testing::Test {
   void commit(const Record& record) {
     image::ImageBuilder builder(image_);
     ASSERT_TRUE(builder.replay(protocol::encodeMetadata(record, 0).value(), 0));
-    authorizer_.load(image_ = builder.finish(0).first);
+    image_ = builder.finish(0).first;
+    authorizer_.load(image_);
   }
   Uuid add(const Acl& acl) {
-    const Uuid id{1, ++ids_};
+    ++ids_;
+    const Uuid id{1, ids_};
     commit(image::StoredAcl{acl, id}.toRecord());
     return id;
   }

@@ -23,7 +23,8 @@ class SlicesTest : public testing::Test {
   auto work(char name, int steps) {
     return [this, name, steps]() mutable {
       done_ += name;
-      return --steps > 0;
+      --steps;
+      return steps > 0;
     };
   }
   VirtualLoop loop_;
