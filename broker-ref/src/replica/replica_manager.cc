@@ -6,6 +6,7 @@
 #include <array>
 
 #include "protocol/special_timestamps.h"
+#include "replica/delayed_fetch.h"
 
 namespace klamm::broker {
 
@@ -106,6 +107,17 @@ ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Ex
       slicer_(options.slicer != nullptr ? *options.slicer : ownSlicer_) {}
 
 ReplicaManager::~ReplicaManager() = default;
+
+void ReplicaManager::close() {
+  purgatory_.expireAll();
+  for (auto& [name, partition] : partitions_) partition->resign();
+  for (auto& [name, partition] : partitions_) markChanged(*partition);
+  flushSchedulers_.clear();
+  checkpoints_.cancel();
+  partitions_.clear();
+  index_ = {};
+  housekeeping_.cancel();
+}
 
 void ReplicaManager::startHousekeeping() {
   if (housekeeping_.isSet()) return;
@@ -243,7 +255,7 @@ Partition* ReplicaManager::after(const TopicPartition& partition) noexcept {
   return next == partitions_.end() ? nullptr : next->second.get();
 }
 
-// --- requests --------------------------------------------------------------------------------------------------------
+// --- appends ---------------------------------------------------------------------------------------------------------
 
 bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, const AppendParams& params,
                             AppendCallback done) {
@@ -368,6 +380,103 @@ void ReplicaManager::onWriteFailed(const Partition& partition, const Error& erro
   if (replication_ != nullptr) replication_->onUnwritable(partition.assignment(), partition.log().config());
 }
 
+// --- fetches ---------------------------------------------------------------------------------------------------------
+
+/// A fetch whose partitions are read one after another. Threading: the ReplicaManager's loop.
+struct ReplicaManager::FetchReadTask {
+  ReplicaManager* manager;
+  std::unique_ptr<DelayedFetch> fetch;
+
+  bool operator()() {
+    if (fetch->readNext()) return true;
+    manager->respondOrDelay(std::move(fetch));
+    return false;
+  }
+  void postponed() { manager->reading_.emplace(fetch->id(), fetch.get()); }
+};
+
+Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done,
+                                    LatePartitions* late) {
+  const Purgatory::Id id = purgatory_.newId();
+  auto fetch = std::make_unique<DelayedFetch>(*this, id, params, std::move(wanted), std::move(done), late);
+  if (purgatory_.size() >= options_.maxWaitingFetches && !params.mayJoinIsr) fetch->endWait();
+  read(std::move(fetch));
+  return id;
+}
+
+void ReplicaManager::read(std::unique_ptr<DelayedFetch> fetch) { slicer_.run(FetchReadTask{this, std::move(fetch)}); }
+
+void ReplicaManager::respondOrDelay(std::unique_ptr<DelayedFetch> fetch) {
+  if (!reading_.empty()) reading_.erase(fetch->id());
+  if (!fetch->respondIfEnough()) {
+    std::vector<Purgatory::Key> keys = fetch->keys();
+    const Purgatory::Id id = fetch->id();
+    const TimePoint deadline = fetch->deadline();
+    const bool changed = fetch->mayBeEnough() && !keys.empty() && fetch->hasArrivals();
+    purgatory_.add(id, std::move(fetch), std::move(keys), deadline);
+    if (changed) purgatory_.tryOne(id, 0);  // data arrived for earlier partitions during the read
+    scheduleExpiration();
+  }
+  wakeAfterFollowers();
+}
+
+void ReplicaManager::endWait(Purgatory::Id fetch) {
+  if (purgatory_.expireOne(fetch)) return;
+  if (const auto reading = reading_.find(fetch); reading != reading_.end()) reading->second->endWait();
+}
+
+Partition* ReplicaManager::findIfIdle(const FetchParams& params, const FetchedPartition& read) {
+  // A redirection depends on the followers' progress, which is not reported as a change.
+  if (!matchesLog(read) || read.isUrgent || !params.nearerBrokers.empty()) return nullptr;
+  Partition* partition = find(read.wanted.partition);
+  if (partition == nullptr || partition->lastChange() != read.lastChange) return nullptr;
+  const std::int64_t end = partition->logEndOffset();
+  if (read.wanted.fetchOffset != end || read.highWatermark != end) return nullptr;
+  // A follower outside the ISR joins it only when its fetch is read.
+  return params.replicaId < 0 || partition->inSync().isInSyncAt(params.replicaId, end) ? partition : nullptr;
+}
+
+FetchedPartition ReplicaManager::readPartition(const FetchParams& params, const FetchPartition& wanted,
+                                               std::uint64_t budget, bool minOneMessage, bool isFirstRead) {
+  Partition* partition = find(wanted.partition);
+  if (partition == nullptr) return {.error = whyMissing(wanted.partition)};
+  if (!wanted.topicId.isZero() && wanted.topicId != partition->topicId())
+    return {.error = ErrorCode::InconsistentTopicId};
+  const ErrorCode error = partition->checkLeader(wanted.currentLeaderEpoch);
+  const bool acceptsFollower =
+      params.replicaId == kDebuggingConsumer || (params.acceptsFollower && partition->isInSync(options_.brokerId));
+  if (error != ErrorCode::None && !(error == ErrorCode::NotLeaderOrFollower && acceptsFollower))
+    return {.error = error};
+  if (params.replicaId < 0) return reader_.readForConsumer(*partition, params, wanted, budget, minOneMessage);
+  if (!partition->isFollower(params.replicaId) || params.isOtherProcess)
+    return {.error = ErrorCode::NotLeaderOrFollower};
+  FetchedPartition result = reader_.readForFollower(*partition, params.replicaId, wanted, budget, minOneMessage);
+  if (isFirstRead && params.mayJoinIsr) partition->inSync().noteActive(params.replicaId, loop_.now());
+  if (isFirstRead && matchesLog(result)) updateFollowerState(*partition, params, wanted);
+  return result;
+}
+
+void ReplicaManager::updateFollowerState(Partition& partition, const FetchParams& params,
+                                         const FetchPartition& wanted) {
+  // We cannot check the follower's records below our log start for divergence. It must delete them before it may join
+  // the ISR.
+  const bool hasDeletedRecords = wanted.logStartOffset >= 0 && wanted.logStartOffset < partition.logStartOffset();
+  const FollowerFetch fetch{.broker = params.replicaId,
+                            .brokerEpoch = params.replicaEpoch,
+                            .mayJoin = params.mayJoinIsr && !hasDeletedRecords,
+                            .offset = wanted.fetchOffset,
+                            .time = loop_.now(),
+                            .logStartOffset = wanted.logStartOffset};
+  const std::int64_t start = partition.inSync().lowWatermark(partition.logStartOffset());
+  // To join the ISR, a follower must also reach the start of this epoch, because an earlier leader may have committed
+  // everything below it.
+  const std::int64_t required = std::max(partition.highWatermark(), partition.epochStartOffset());
+  if (partition.inSync().onFetch(fetch, partition.logEndOffset(), required) && replication_ != nullptr)
+    replication_->onProposal(partition);
+  if (fetch.offset > partition.highWatermark()) wokenByFollowers_.push_back(wanted.partition);
+  if (partition.inSync().lowWatermark(partition.logStartOffset()) > start) startMoved_.push_back(wanted.partition);
+}
+
 bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& cursor) {
   constexpr int kPerStep = 128;
   const TimePoint now = loop_.now();
@@ -395,6 +504,8 @@ void ReplicaManager::wakeAfterFollowers() {
     if (partition != nullptr && partition->updateHighWatermark()) tryCompleteDelayed(*partition);
   }
 }
+
+// --- offsets ---------------------------------------------------------------------------------------------------------
 
 Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std::int64_t timestamp,
                                                 std::optional<IsolationLevel> isolation,
@@ -466,16 +577,77 @@ void ReplicaManager::awaitLowWatermark(const TopicPartition& where, std::int64_t
   scheduleExpiration();
 }
 
-void ReplicaManager::close() {
-  purgatory_.expireAll();
-  for (auto& [name, partition] : partitions_) partition->resign();
-  for (auto& [name, partition] : partitions_) markChanged(*partition);
-  flushSchedulers_.clear();
-  checkpoints_.cancel();
-  partitions_.clear();
-  index_ = {};
-  housekeeping_.cancel();
+// --- flushes ---------------------------------------------------------------------------------------------------------
+
+void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done done) {
+  Partition* partition = find(where);
+  if (partition == nullptr) {
+    done(fail(whyMissing(where), where.toString()));
+    return;
+  }
+  log::PartitionLog& log = partition->log();
+  if (log.failure()) {
+    finishFlush(where, fail(log.failure()), std::move(done));
+    return;
+  }
+  std::optional<log::FlushJob> job = log.prepareFlush();
+  if ((job ? job->recordsUpTo : log.syncedEndOffset()) < log.logEndOffset()) {
+    finishFlush(where, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
+                std::move(done));
+    return;
+  }
+  if (!job) {
+    finishFlush(where, {}, std::move(done));
+    return;
+  }
+  // The partition's directory may be new, and no checkpoint may have synced its parent yet.
+  if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(where)->path);
+  struct PendingFlush {
+    TopicPartition partition;
+    log::FlushJob job;
+    FlushScheduler::Done done;
+  };
+  auto shared = std::make_shared<PendingFlush>(PendingFlush{where, *std::move(job), std::move(done)});
+  const auto sync = [shared] {
+    shared->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
+    return shared->job.run();
+  };
+  worker_.run(sync, lifetime_.guard([this, shared](const Status& outcome) {
+    Partition* current = find(shared->partition);
+    if (outcome && current != nullptr) current->log().flushed(shared->job);
+    finishFlush(shared->partition, outcome, std::move(shared->done));
+  }));
 }
+
+void ReplicaManager::finishFlush(const TopicPartition& where, const Status& outcome, FlushScheduler::Done done) {
+  done(outcome);
+  Partition* partition = find(where);
+  if (partition == nullptr) return;
+  partition->updateHighWatermark();
+  tryCompleteDelayed(*partition);
+}
+
+void ReplicaManager::scheduleFlush(const Partition& partition) {
+  if (!FlushScheduler::isNeeded(partition.log().config())) return;
+  const auto flushLog = [this, &partition](FlushScheduler::Done done) {
+    flush(TopicPartition(partition.topicPartition()), std::move(done));
+  };
+  flushSchedulers_.try_emplace(&partition, partition, loop_, flushLog).first->second.update();
+}
+
+Error ReplicaManager::flushFailure(const Partition& partition) const {
+  if (!partition.isLeader() || !partition.awaitsFlush()) return {};
+  const auto found = flushSchedulers_.find(&partition);
+  return found == flushSchedulers_.end() ? Error() : found->second.failure();
+}
+
+void ReplicaManager::saveCheckpoints() {
+  logs_.saveCheckpoints(worker_, lifetime_.guard([this] {
+    if (housekeeping_.isSet()) checkpoints_.setAfter(options_.checkpointInterval);  // not after close()
+  }));
+}
+
+// --- delayed operations ----------------------------------------------------------------------------------------------
 
 void ReplicaManager::markChanged(Partition& partition) {
   partition.setLastChange(++changes_);

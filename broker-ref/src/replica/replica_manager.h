@@ -13,7 +13,6 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/buffer_chain.h"
 #include "base/clock.h"
 #include "base/inline_function.h"
 #include "base/lifetime.h"
@@ -25,6 +24,7 @@
 #include "replica/flush_scheduler.h"
 #include "replica/partition.h"
 #include "replica/partition_index.h"
+#include "replica/partition_reader.h"
 #include "replica/producer_ids.h"
 #include "replica/purgatory.h"
 #include "replica/replication_throttle.h"
@@ -46,61 +46,6 @@ struct AppendParams {
   const record::RecordBatchView* parsed = nullptr;  ///< used only during the call
   std::uint64_t guard = 0;
   bool isV2Marker = false;
-};
-
-enum class IsolationLevel : std::int8_t { ReadUncommitted = 0, ReadCommitted = 1 };
-
-/// The replica id of tools that read any replica up to its end.
-inline constexpr std::int32_t kDebuggingConsumer = -2;
-
-/// One partition of a fetch.
-struct FetchPartition {
-  TopicPartition partition = {};
-  Uuid topicId = {};  ///< zero when the request named the topic
-  std::int64_t fetchOffset = 0;
-  std::int32_t maxBytes = 0;
-  std::optional<std::int32_t> currentLeaderEpoch = {};
-  std::optional<std::int32_t> lastFetchedEpoch = {};
-  std::int64_t logStartOffset = -1;                ///< sent only by followers
-  std::int64_t highWatermark = kAnyHighWatermark;  ///< sent only by followers (KIP-1166)
-  ErrorCode rejection = ErrorCode::None;           ///< if set, the partition is not read and does not end the wait
-};
-
-struct FetchParams {
-  std::int32_t replicaId = -1;     ///< a follower's broker id; -1 for consumers
-  std::int64_t replicaEpoch = -1;  ///< its broker epoch
-  bool mayJoinIsr = false;         ///< see FollowerFetch
-  bool isOtherProcess = false;     ///< the metadata lists another epoch for that broker
-  Millis maxWait{500};
-  std::int32_t minBytes = 1;
-  std::int32_t maxBytes = 0x7FFFFFFF;
-  IsolationLevel isolation = IsolationLevel::ReadUncommitted;
-  bool acceptsFollower = false;                  ///< a consumer that may read from a follower (KIP-392)
-  std::vector<std::int32_t> nearerBrokers = {};  ///< brokers in the consumer's rack; empty if this broker is in it
-};
-
-struct DivergingEpoch {
-  std::int32_t epoch = -1;
-  std::int64_t endOffset = -1;
-};
-
-/// The result of a fetch for one partition. Results are in request order.
-struct FetchedPartition {
-  ErrorCode error = ErrorCode::None;
-  std::int64_t highWatermark = -1;
-  std::int64_t lastStableOffset = -1;
-  std::int64_t logStartOffset = -1;
-  std::optional<DivergingEpoch> divergingEpoch = {};
-  BufferChain records = {};
-  std::vector<log::AbortedTransaction> aborted = {};
-  bool isLimited = false;           ///< the size limits cut the read short
-  bool isUncommitted = false;       ///< the log extends past what this reader may see
-  std::uint64_t totalAppended = 0;  ///< bytes that were ever appended to the partition
-  std::uint64_t lastChange = 0;     ///< see Partition::lastChange()
-  std::int32_t preferredReadReplica = -1;
-  std::int64_t deletionsGoneBelow = -1;  ///< for a follower that reads compacted records; see log::CompactionHistory
-  bool isUrgent = false;                 ///< must be sent without waiting for records
-  FetchPartition wanted = {};
 };
 
 /// Partitions that join a fetch after it has started.
@@ -206,7 +151,7 @@ class ReplicaManager {
   /// Return how often an ISR has shrunk or grown while this broker led its partition.
   [[nodiscard]] std::uint64_t isrShrinks() const noexcept { return isrShrinks_; }
   [[nodiscard]] std::uint64_t isrExpands() const noexcept { return isrExpands_; }
-  [[nodiscard]] ReplicationThrottle& leaderThrottle() noexcept { return leaderThrottle_; }
+  [[nodiscard]] ReplicationThrottle& leaderThrottle() noexcept { return reader_.throttle(); }
   [[nodiscard]] ReplicationThrottle& followerThrottle() noexcept { return followerThrottle_; }
 
   // --- requests ------------------------------------------------------------------------------------------------------
@@ -260,14 +205,6 @@ class ReplicaManager {
 
   [[nodiscard]] FetchedPartition readPartition(const FetchParams& params, const FetchPartition& wanted,
                                                std::uint64_t budget, bool minOneMessage, bool isFirstRead);
-  [[nodiscard]] FetchedPartition readLog(Partition& partition, const FetchPartition& wanted, std::int64_t upTo,
-                                         std::uint64_t budget, bool minOneMessage, bool listsAborted = false);
-  [[nodiscard]] FetchedPartition readForFollower(Partition& partition, std::int32_t follower,
-                                                 const FetchPartition& wanted, std::uint64_t budget,
-                                                 bool minOneMessage);
-  [[nodiscard]] FetchedPartition readForConsumer(Partition& partition, const FetchParams& params,
-                                                 const FetchPartition& wanted, std::uint64_t budget,
-                                                 bool minOneMessage);
   void updateFollowerState(Partition& partition, const FetchParams& params, const FetchPartition& wanted);
   /// Advances the high watermarks after follower fetches, and wakes the requests that wait for them.
   void wakeAfterFollowers();
@@ -313,7 +250,7 @@ class ReplicaManager {
   std::uint64_t isrExpands_ = 0;
   std::vector<TopicPartition> wokenByFollowers_;
   std::vector<TopicPartition> startMoved_;  ///< partitions whose low watermark a follower has raised
-  ReplicationThrottle leaderThrottle_{"leader"};
+  PartitionReader reader_{loop_, options_.log};
   ReplicationThrottle followerThrottle_{"follower"};
   Timer checkpoints_{loop_, [this] { saveCheckpoints(); }};
   Timer timer_{loop_, [this] { expireDue(); }};
