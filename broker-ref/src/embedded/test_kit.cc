@@ -1,4 +1,5 @@
 // The methods of Embedded that use clients. Each call makes its own, so that it never starts from stale metadata.
+// They have their own file, so that a program that only starts a broker does not link the clients.
 
 #include <fmt/format.h>
 #include <klamm/admin.h>

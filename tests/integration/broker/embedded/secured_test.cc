@@ -30,6 +30,15 @@ TEST(Secured, AClusterWithEverythingOnReplicatesAndObeysFaults) {
                TopicAuthorizationException);
 }
 
+TEST(Secured, TheNodesServeFaultRequests) {
+  auto cluster = Embedded::start({.users = {{"admin", "a"}}, .acls = true, .tls = true});
+  cluster.createTopic("t");
+  cluster.produce("t", {"old"});
+  cluster.advance(std::chrono::days(8));
+  EXPECT_TRUE(cluster.values("t").empty());
+  EXPECT_NO_THROW(cluster.expireMembers("g"));
+}
+
 TEST(Secured, EachOptionWorksAlone) {
   const auto encrypted = Embedded::start({.tls = true});
   EXPECT_EQ(StringProducer(encrypted.clientConfig()).send({.topic = "t", .value = "a"}).get().offset, 0);
