@@ -17,6 +17,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PRODUCT = ["libclient/src", "broker-ref/src", "tools", "bindings/c/src"]
 PYTHON = ROOT / "bindings" / "python"
 GENERATED_MODULES = {"_c", "_constants", "_native"}  # the build makes them
+# This public class has the calls that need the clients in test_kit.cc, so that other static programs do not link them.
+MAY_BE_SPREAD = {"klamm::broker::Embedded"}
 # A definition starts in the first column. Its name is the first thing that a parenthesis follows.
 MEMBER_DEFINITION = re.compile(r"^(?:[\w\[][^\n(=]*?[ *&])?((?:[A-Z]\w*::)+)~?\w+\(", re.M)
 NAMESPACE = re.compile(r"^namespace ([\w:]+)", re.M)
@@ -88,7 +90,7 @@ def spread_classes():
             if namespaces:
                 sources[f"{namespaces[-1]}::{definition[1].rstrip(':')}"].add(name_of(path))
     for name, paths in sorted(sources.items()):
-        if len(paths) > 1:
+        if len(paths) > 1 and name not in MAY_BE_SPREAD:
             yield f"{name} is spread over {', '.join(sorted(paths))}; join the files, or extract a class"
 
 
