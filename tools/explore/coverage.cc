@@ -28,8 +28,14 @@ constexpr std::size_t kMaxListLength = 400;
     if (!request.fault.empty()) chosen.insert(request.number);  // a replay has no run without a fault
   for (const Fault& fault : faults) {
     int ordinal = 0;
-    const auto isChosen = [&](const RecordedRequest& one) { return fault.counts(one) && ++ordinal == fault.ordinal; };
-    if (const auto found = std::ranges::find_if(sent, isChosen); found != sent.end()) chosen.insert(found->number);
+    for (const RecordedRequest& request : sent) {
+      if (!fault.counts(request)) continue;
+      ++ordinal;
+      if (ordinal == fault.ordinal) {
+        chosen.insert(request.number);
+        break;
+      }
+    }
   }
   return {sent.size() - chosen.size(), sent.size()};
 }
@@ -43,13 +49,13 @@ constexpr std::size_t kMaxListLength = 400;
 }  // namespace
 
 void Coverage::add(const Fault& fault, const Outcome& outcome) {
-  if (first_.history.empty())
+  if (first_.history.empty() && first_.events.empty())
     first_ = outcome;
   else if (fault.kind == Kind::None)
     second_ = outcome.history;
   if (outcome.isReached) reached_.push_back(fault);
   for (const RecordedRequest& request : outcome.history) {
-    if (!request.api.empty()) apis_.insert(request.api);
+    apis_.insert(request.api);
     if (request.api == "Produce" && fault.hits(request)) faulted_.insert(request.topics.begin(), request.topics.end());
   }
   changelogs_.insert(outcome.changelogs.begin(), outcome.changelogs.end());

@@ -33,15 +33,18 @@ void showProgress(const ExploreOptions& options, const std::string& line) {
   return broker::Embedded::start(options);
 }
 
+[[nodiscard]] std::string explorerUser(const broker::EmbeddedOptions& options) {
+  if (options.acls) return "admin";
+  return options.users.empty() ? "" : options.users.begin()->first;
+}
+
 class EmbeddedRun {
  public:
   EmbeddedRun(const ExploreOptions& options, const Fault& fault) : options_(options), fault_(fault) {}
 
   [[nodiscard]] Outcome run() {
     if (const Failure failure = call("setup", options_.setup, options_.timeout)) return {.error = failure};
-    const auto& users = options_.cluster.users;
-    const std::string user = options_.cluster.acls ? "admin" : users.empty() ? "" : users.begin()->first;
-    Trial trial(kafka_, ownClient(kafka_.clientProperties(user)), fault_);
+    Trial trial(kafka_, ownClient(kafka_.clientProperties(explorerUser(options_.cluster))), fault_);
     const Failure failure = trial.supervise(separationOf(options_), options_.timeout,
                                             [this](Millis limit) { return call("program", options_.program, limit); });
     return trial.outcome(failure ? failure : call("check", options_.check, options_.timeout));
@@ -50,7 +53,7 @@ class EmbeddedRun {
  private:
   [[nodiscard]] Failure call(std::string_view name, const Step& step, Millis timeout) {
     if (!step) return {};
-    const Failure hang{hangOf(name, timeout), {}, true};
+    const Failure hang{.what = hangOf(name, timeout), .isFinal = true};
     std::stop_source stop;
     std::promise<void> done;
     const std::future<void> ended = done.get_future();
@@ -96,8 +99,11 @@ class EmbeddedRun {
 
 [[nodiscard]] Report exploreEmbedded(const ExploreOptions& options) {
   Explorer explorer(settingsOf(options));
-  while (const auto fault = explorer.next())
-    showProgress(options, explorer.finish(*fault, EmbeddedRun(options, *fault).run()));
+  while (const auto fault = explorer.next()) {
+    const Outcome outcome = EmbeddedRun(options, *fault).run();
+    const std::string progress = explorer.finish(*fault, outcome);
+    showProgress(options, progress);
+  }
   return explorer.report();
 }
 

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::explore {
 namespace {
 
@@ -13,6 +15,12 @@ constexpr int kMaxRepeat = 1000;
   fault.ordinal = finding.fault.ordinal;
   return finding.failure.what == outcome.failure.what && finding.isReached == outcome.isReached &&
          (!outcome.isReached || fault.text() == finding.fault.text());
+}
+
+[[nodiscard]] std::string verdictOf(const Outcome& outcome, bool isMissed) {
+  if (outcome.error) return "stopped";
+  if (outcome.failure) return "FAILED";
+  return isMissed ? "not reached" : "passed";
 }
 
 }  // namespace
@@ -42,21 +50,28 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
   --running_;
   report_.notes.insert(outcome.notes.begin(), outcome.notes.end());
   const bool isMissed = !outcome.isReached && fault.kind != Kind::None;
-  std::string verdict = outcome.error ? "stopped" : outcome.failure ? "FAILED" : isMissed ? "not reached" : "passed";
+  std::string verdict = verdictOf(outcome, isMissed);
   if (outcome.error) {
     if (!report_.error) report_.error = outcome.error;
   } else if (outcome.mayHaveWaitedTooLittle() && !fault.waitsLonger) {
-    queue_.emplace_front(fault).waitsLonger = true;
+    queue_.push_front(fault);
+    queue_.front().waitsLonger = true;
     verdict = "to be repeated with a longer wait";
   } else if (!isPlanned_) {
     addBaseline(fault, outcome);
   } else {
     coverage_.add(fault, outcome);
     Tally& tally = tallies_[fault.text()];
-    if (++tally.runs > 1) verdict += fmt::format(" (attempt {})", tally.runs);
-    if (outcome.failure && ++tally.failures == 1) addFailure(fault, outcome);
-    if (!outcome.failure && !isMissed) ++tally.passes;
-    if (!outcome.failure && isMissed && tally.runs == 1 && !replay_) queue_.push_back(fault);
+    ++tally.runs;
+    if (tally.runs > 1) verdict += fmt::format(" (attempt {})", tally.runs);
+    if (outcome.failure) {
+      ++tally.failures;
+      if (tally.failures == 1) addFailure(fault, outcome);
+    } else if (!isMissed) {
+      ++tally.passes;
+    } else if (tally.runs == 1 && !replay_) {
+      queue_.push_back(fault);
+    }
   }
   ++finished_;
   return fmt::format("[{}/{}] {}: {}", finished_,
@@ -68,7 +83,8 @@ void Explorer::addBaseline(const Fault& fault, const Outcome& outcome) {
   if (report_.error) return;
   if (outcome.failure) {
     report_.error = {"even without a fault, " + outcome.failure.what, outcome.failure.output};
-    report_.baseline.emplace(Fault(), outcome).replay = replayCommand({});
+    report_.baseline.emplace(Fault(), outcome);
+    report_.baseline->replay = replayCommand({});
     if (!baselines_.empty()) report_.notes.insert("The first run passed. Does the test keep state between runs?");
     return;
   }
@@ -83,6 +99,8 @@ void Explorer::addBaseline(const Fault& fault, const Outcome& outcome) {
 }
 
 void Explorer::plan(Separation separation) {
+  KLAMM_CHECK(!isPlanned_ && running_ == 0 && queue_.empty());
+  KLAMM_CHECK(replay_ || baselines_.size() >= 2);
   isPlanned_ = true;
   bool hasSkipped = false;
   if (replay_) {
@@ -90,7 +108,9 @@ void Explorer::plan(Separation separation) {
     if (!hasSkipped) queue_.resize(static_cast<std::size_t>(repeat_), *replay_);
   } else {
     Plan plan = makePlan(baselines_[0].history, baselines_[1].history, settings_.selection, baselines_[0].replicated);
-    hasSkipped = std::erase_if(plan.faults, [&](const Fault& fault) { return fault.needs() > separation; }) > 0;
+    const std::size_t skipped =
+        std::erase_if(plan.faults, [&](const Fault& fault) { return fault.needs() > separation; });
+    hasSkipped = skipped > 0;
     queue_.assign(plan.faults.begin(), plan.faults.end());
     report_.notes.merge(plan.notes);
   }
@@ -108,7 +128,8 @@ void Explorer::addFailure(const Fault& fault, const Outcome& outcome) {
       finding.similar.push_back(fault.text());
       return;
     }
-  report_.findings.emplace_back(fault, outcome).replay = replayCommand(fault);
+  Finding& added = report_.findings.emplace_back(fault, outcome);
+  added.replay = replayCommand(fault);
   if (!replay_) queue_.insert(queue_.end(), static_cast<std::size_t>(repeat_ - 1), fault);
 }
 

@@ -1,9 +1,10 @@
 #pragma once
 // What one run has shown.
 
-#include <algorithm>
+#include <cstdint>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "explore/planner.h"
 
@@ -21,13 +22,19 @@ struct Failure {
 /// Why the explorer has stopped a service.
 enum class Stop : std::uint8_t { Never, WithoutLag, WithChangelogLag, WhenIdle };
 
+/// An action of the explorer, such as a restart.
+struct Event {
+  std::int64_t time = 0;  ///< milliseconds since 1970
+  std::string text = {};
+};
+
 struct Outcome {
   Failure failure = {};
   Failure error = {};  ///< of the setup or the cluster, which ends the exploration
   bool isReached = false;
   Stop stop = Stop::Never;
-  /// The program's requests. An entry without an API is an event, such as a restart, that `detail` describes.
-  Requests history = {};
+  Requests history = {};  ///< the program's requests
+  std::vector<Event> events = {};
   Separation separation = Separation::None;
   std::set<std::string> notes = {};
   Millis faultDuration = {};  ///< of a long fault
@@ -40,9 +47,7 @@ struct Outcome {
   /// The fault hit a service after its SIGTERM. One with a durable outbox may leave the rest to its next start.
   bool wasHitWhileStopping = false;
 
-  [[nodiscard]] bool hasRequests() const {
-    return std::ranges::any_of(history, [](const RecordedRequest& entry) { return !entry.api.empty(); });
-  }
+  [[nodiscard]] bool hasRequests() const { return !history.empty(); }
   /// Returns true if the result may be due to the explorer rather than to the program.
   [[nodiscard]] bool mayHaveWaitedTooLittle() const {
     return wasFenced || (failure && (stop == Stop::WhenIdle || wasHitWhileStopping));

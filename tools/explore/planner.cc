@@ -8,10 +8,10 @@
 #include <functional>
 #include <iterator>
 #include <map>
-#include <span>
 #include <sstream>
 #include <utility>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "protocol/api_table.h"
 
@@ -20,11 +20,25 @@ namespace {
 
 using Names = std::set<std::string, std::greater<>>;  // the empty name comes last
 
-/// In the order of Kind.
-constexpr std::string_view kKindNames[] = {"none",        "lose-request", "lose-response", "kill-node",
-                                           "reject",      "evict",        "crash-before",  "crash-after",
-                                           "kill-leader", "reject-long",  "crash-in-hang"};
-constexpr auto kFaultNames = std::span(kKindNames).subspan(1);
+constexpr std::string_view kNoFault = "none";
+
+struct NamedKind {
+  Kind kind;
+  std::string_view name;
+};
+
+constexpr NamedKind kFaultNames[] = {
+    {Kind::LoseRequest, "lose-request"},
+    {Kind::LoseResponse, "lose-response"},
+    {Kind::KillNode, "kill-node"},
+    {Kind::Reject, "reject"},
+    {Kind::Evict, "evict"},
+    {Kind::CrashBefore, "crash-before"},
+    {Kind::CrashAfter, "crash-after"},
+    {Kind::KillLeader, "kill-leader"},
+    {Kind::RejectLong, "reject-long"},
+    {Kind::CrashInHang, "crash-in-hang"},
+};
 
 /// The number of other requests depends on timing.
 constexpr std::string_view kDefaultApis[] = {"Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn",
@@ -44,9 +58,12 @@ constexpr std::pair<std::string_view, std::string_view> kRejections[] = {
 }
 
 [[nodiscard]] Kind kindNamed(std::string_view name) {
-  if (!isListed(kFaultNames, name))
-    rejectOption(fmt::format("unknown fault '{}': use {}", name, fmt::join(kFaultNames, ", ")));
-  return static_cast<Kind>(std::ranges::find(kKindNames, name) - kKindNames);
+  std::vector<std::string_view> known;
+  for (const NamedKind& row : kFaultNames) {
+    if (row.name == name) return row.kind;
+    known.push_back(row.name);
+  }
+  rejectOption(fmt::format("unknown fault '{}': use {}", name, fmt::join(known, ", ")));
 }
 
 void checkApi(std::string_view name) {
@@ -116,13 +133,14 @@ class Planner {
 
   void addSeries(Fault point) {
     const Requests sent = seriesIn(first_, point);
-    const auto again = std::ssize(seriesIn(second_, point));
-    const auto count = selection_.all ? std::ssize(sent) : again;
+    const auto sentInSecondRun = std::ssize(seriesIn(second_, point));
+    const auto count = selection_.all ? std::ssize(sent) : sentInSecondRun;
     Points own;  // a series without a name also counts those with one
     Points unsafe;
     for (const RecordedRequest& request : sent) {
       ++point.ordinal;
-      const bool isOwn = covered_.insert(request.number).second || (!point.client.empty() && !point.topic.empty());
+      const bool isNew = covered_.insert(request.number).second;
+      const bool isOwn = isNew || (!point.client.empty() && !point.topic.empty());
       if (!isOwn || (point.ordinal > count && !own.empty())) continue;
       if (own.empty() || selection_.all) longPoints_.push_back(point);
       own.emplace(request.number, point);
@@ -169,13 +187,15 @@ class Planner {
 }  // namespace
 
 Fault Fault::parse(std::string_view text) {
-  if (trimmed(text) == kKindNames[0]) return {};
+  if (trimmed(text) == kNoFault) return {};
   std::istringstream words{std::string(text)};
   std::string name;
   std::string point;
   words >> name >> point;
   const std::size_t mark = point.find('#');
-  Fault fault{kindNamed(name), point.substr(0, mark), parseDecimal<int>(point.substr(mark + 1)).value_or(0)};
+  Fault fault{.kind = kindNamed(name),
+              .api = point.substr(0, mark),
+              .ordinal = parseDecimal<int>(point.substr(mark + 1)).value_or(0)};
   bool isValid = fault.ordinal > 0;
   for (std::string word; words >> word;) {
     std::string& value = word.starts_with("client=") ? fault.client : fault.topic;
@@ -204,12 +224,13 @@ bool Fault::counts(const RecordedRequest& request) const {
 }
 
 std::optional<RecordedRequest> Fault::firstHitIn(const Requests& requests) const {
-  const auto found = std::ranges::find_if(requests, [this](const RecordedRequest& one) { return hits(one); });
+  const auto found = std::ranges::find_if(requests, [this](const RecordedRequest& request) { return hits(request); });
   return found == requests.end() ? std::nullopt : std::optional(*found);
 }
 
 Separation Fault::needs() const {
-  return isCrash() ? Separation::Process : isRejection() ? Separation::Function : Separation::None;
+  if (isCrash()) return Separation::Process;
+  return isRejection() ? Separation::Function : Separation::None;
 }
 
 void Selection::check() const {
@@ -223,11 +244,17 @@ Plan makePlan(const Requests& first, const Requests& second, const Selection& se
   return Planner(first, second, selection, replicated).plan();
 }
 
-std::string_view nameOf(Kind kind) { return kKindNames[static_cast<std::size_t>(kind)]; }
+std::string_view nameOf(Kind kind) {
+  for (const NamedKind& row : kFaultNames)
+    if (row.kind == kind) return row.name;
+  KLAMM_CHECK(kind == Kind::None);
+  return kNoFault;
+}
 
 Requests seriesIn(const Requests& requests, const Fault& series) {
   Requests found;
-  std::ranges::copy_if(requests, std::back_inserter(found), [&](const auto& one) { return series.counts(one); });
+  std::ranges::copy_if(requests, std::back_inserter(found),
+                       [&](const auto& request) { return series.counts(request); });
   return found;
 }
 

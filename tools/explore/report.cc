@@ -7,7 +7,9 @@
 #include <cctype>
 #include <sstream>
 #include <utility>
+#include <variant>
 
+#include "base/check.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "json/json.h"
@@ -23,6 +25,7 @@ constexpr std::size_t kLinesAroundEvent = 2;
 constexpr std::size_t kOutputLines = 12;
 
 struct Wording {
+  Kind kind;
   /// {0} is the request, {1} "stored" or "applied", {2} the node, {3} the error and {4} the duration.
   std::string_view clause;
   std::string_view mark;  ///< in the timeline
@@ -46,36 +49,71 @@ constexpr std::string_view kEvictionHint =
 
 constexpr std::string_view kEvictionErrors[] = {"UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"};
 
-/// In the order of Kind.
 constexpr Wording kWordings[] = {
-    {},
-    {"The program's {0} was lost with its connection", "lost",
-     "Let the producer retry, with enable.idempotence to keep the order, and check the result of every send.",
-     "Not every client repeats a lost request. Check the result of the call, and retry it."},
-    {"The response to the program's {0} was lost", "applied, but its response is lost", kResendHint, kUnknownHint},
-    {"Node {2} {1} the program's {0} but died before it responded", "applied, but gets no response", kResendHint,
-     kUnknownHint},
-    {"The program's {0} was rejected with {3}", "rejected",
-     "Check the result of every send before you commit its input. flush() can succeed although a send has failed.",
-     kRewindHint},
-    {"The program was removed from its group just before its {0} arrived", "arrives after the removal", kEvictHint,
-     kEvictHint},
-    {"The program crashed before its {0} was {1}", "never arrives",
-     "A send is lost in a crash until it is acknowledged. Only then commit the input, or mark it as done.",
-     kRepeatHint},
-    {"The program crashed just after its {0} was {1}", "applied", kRepeatHint,
-     "A restart skips all committed input, and repeats the rest. Commit exactly the work that is durable."},
-    {"Node {2} acknowledged the program's {0} but died before a follower had it", "acknowledged, and then lost",
-     "With acks=1, only the leader has a record when it responds. Use acks=all.", ""},
-    {"The program's {0} and all that followed were rejected with {3} for {4}", "the first to be rejected",
-     "An error can outlast any number of retries. Never skip a failed send: keep trying, or exit before you commit.",
-     kRewindHint},
-    {"The program's {0} hung for {4} and was never {1}", "hangs, and never arrives",
-     "Timeouts expire and automatic commits go on while a send hangs. Commit the input, or store its "
-     "offset, only after the acknowledgement.",
-     kRepeatHint}};
+    {.kind = Kind::LoseRequest,
+     .clause = "The program's {0} was lost with its connection",
+     .mark = "lost",
+     .produceHint =
+         "Let the producer retry, with enable.idempotence to keep the order, and check the result of every send.",
+     .otherHint = "Not every client repeats a lost request. Check the result of the call, and retry it."},
+    {.kind = Kind::LoseResponse,
+     .clause = "The response to the program's {0} was lost",
+     .mark = "applied, but its response is lost",
+     .produceHint = kResendHint,
+     .otherHint = kUnknownHint},
+    {.kind = Kind::KillNode,
+     .clause = "Node {2} {1} the program's {0} but died before it responded",
+     .mark = "applied, but gets no response",
+     .produceHint = kResendHint,
+     .otherHint = kUnknownHint},
+    {.kind = Kind::Reject,
+     .clause = "The program's {0} was rejected with {3}",
+     .mark = "rejected",
+     .produceHint =
+         "Check the result of every send before you commit its input. flush() can succeed although a send has failed.",
+     .otherHint = kRewindHint},
+    {.kind = Kind::Evict,
+     .clause = "The program was removed from its group just before its {0} arrived",
+     .mark = "arrives after the removal",
+     .produceHint = kEvictHint,
+     .otherHint = kEvictHint},
+    {.kind = Kind::CrashBefore,
+     .clause = "The program crashed before its {0} was {1}",
+     .mark = "never arrives",
+     .produceHint =
+         "A send is lost in a crash until it is acknowledged. Only then commit the input, or mark it as done.",
+     .otherHint = kRepeatHint},
+    {.kind = Kind::CrashAfter,
+     .clause = "The program crashed just after its {0} was {1}",
+     .mark = "applied",
+     .produceHint = kRepeatHint,
+     .otherHint =
+         "A restart skips all committed input, and repeats the rest. Commit exactly the work that is durable."},
+    {.kind = Kind::KillLeader,
+     .clause = "Node {2} acknowledged the program's {0} but died before a follower had it",
+     .mark = "acknowledged, and then lost",
+     .produceHint = "With acks=1, only the leader has a record when it responds. Use acks=all.",
+     .otherHint = ""},
+    {.kind = Kind::RejectLong,
+     .clause = "The program's {0} and all that followed were rejected with {3} for {4}",
+     .mark = "the first to be rejected",
+     .produceHint = "An error can outlast any number of retries. Never skip a failed send: keep trying, or exit before "
+                    "you commit.",
+     .otherHint = kRewindHint},
+    {.kind = Kind::CrashInHang,
+     .clause = "The program's {0} hung for {4} and was never {1}",
+     .mark = "hangs, and never arrives",
+     .produceHint = "Timeouts expire and automatic commits go on while a send hangs. Commit the input, or store its "
+                    "offset, only after the acknowledgement.",
+     .otherHint = kRepeatHint},
+};
 
-[[nodiscard]] const Wording& wordingOf(const Fault& fault) { return kWordings[static_cast<std::size_t>(fault.kind)]; }
+[[nodiscard]] Wording wordingOf(const Fault& fault) {
+  for (const Wording& wording : kWordings)
+    if (wording.kind == fault.kind) return wording;
+  KLAMM_CHECK(fault.kind == Kind::None);
+  return {};
+}
 
 [[nodiscard]] std::string_view hintWithoutFault(const Outcome& outcome) {
   if (!outcome.hasRequests())
@@ -119,7 +157,8 @@ constexpr Wording kWordings[] = {
     else
       plain += static_cast<unsigned char>(line[at]) < ' ' ? ' ' : line[at];
   }
-  return shortened(plain.erase(plain.find_last_not_of(' ') + 1), 240);
+  plain.erase(plain.find_last_not_of(' ') + 1);
+  return shortened(plain, 240);
 }
 
 [[nodiscard]] bool startsFailure(const std::string& line) {
@@ -136,7 +175,10 @@ constexpr Wording kWordings[] = {
     if (!trimmed(line).empty()) lines.push_back(plainLine(line));
   if (const auto sign = std::ranges::find_if(lines, startsFailure); sign != lines.end() && lines.size() > kOutputLines)
     lines.erase(lines.begin(), std::min(sign, lines.end() - kOutputLines));
-  if (lines.size() > kOutputLines) *lines.erase(lines.begin() + 4, lines.end() - (kOutputLines - 4)) = "...";
+  if (lines.size() > kOutputLines) {
+    const auto gap = lines.erase(lines.begin() + 4, lines.end() - (kOutputLines - 4));
+    *gap = "...";
+  }
   return fmt::to_string(fmt::join(lines, "\n"));
 }
 
@@ -192,7 +234,7 @@ constexpr Wording kWordings[] = {
 
 [[nodiscard]] bool isWorthShowing(const Fault& fault, const RecordedRequest& entry) {
   if (entry.error.empty() ? isJoin(entry) : entry.api.ends_with("Heartbeat")) return true;
-  return entry.api.empty() || entry.api == fault.api || hasDefaultApi(entry);
+  return entry.api == fault.api || hasDefaultApi(entry);
 }
 
 /// Replaces each stretch of lines that are not `kept` with its length.
@@ -207,6 +249,23 @@ constexpr Wording kWordings[] = {
   return shown;
 }
 
+using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
+
+[[nodiscard]] std::int64_t timeOf(const TimelineEntry& entry) {
+  return std::visit([](const auto* requestOrEvent) { return requestOrEvent->time; }, entry);
+}
+
+/// Keeps the requests in their order, and puts each event before the first entry with a later time.
+[[nodiscard]] std::vector<TimelineEntry> entriesOf(const Outcome& outcome) {
+  std::vector<TimelineEntry> entries;
+  for (const RecordedRequest& request : outcome.history) entries.emplace_back(&request);
+  for (const Event& event : outcome.events) {
+    const auto isLater = [&](const TimelineEntry& entry) { return timeOf(entry) > event.time; };
+    entries.emplace(std::ranges::find_if(entries, isLater), &event);
+  }
+  return entries;
+}
+
 /// Shows the fault, everything else that the explorer has done, and the requests around those.
 [[nodiscard]] Lines timelineOf(const Fault& fault, const Outcome& outcome) {
   const RecordedRequest* eviction = evictionIn(fault, outcome);
@@ -216,23 +275,40 @@ constexpr Wording kWordings[] = {
     for (std::size_t at = lines.size() - std::min(before, lines.size()); at <= lines.size() + after; ++at)
       kept.insert(at);
   };
+  const std::vector<TimelineEntry> entries = entriesOf(outcome);
+  const auto addLine = [&](std::int64_t time, const std::string& text) {
+    lines.push_back(plainLine(fmt::format("{:>6} ms  {}", time - timeOf(entries.front()), text)));
+  };
   bool hasHit = false;
   int ordinal = 0;
-  for (const RecordedRequest& entry : outcome.history) {
-    if (!isWorthShowing(fault, entry) && &entry != eviction) continue;
-    std::string text = fault.counts(entry) ? fmt::format("{}#{}", fault.api, ++ordinal) : entry.api;
-    text = entry.api.empty() ? "** " + entry.detail
-                             : fmt::format("{:<17} {}: {}", text, shortened(entry.clientId, 30), subjectOf(entry));
-    if (!entry.error.empty()) text += " -> " + entry.error;
-    if (fault.hits(entry) && !std::exchange(hasHit, true)) {
+  for (const TimelineEntry& entry : entries) {
+    if (std::holds_alternative<const Event*>(entry)) {
+      const Event& event = *std::get<const Event*>(entry);
+      keep(kLinesAroundEvent, kLinesAroundEvent);
+      addLine(event.time, "** " + event.text);
+      continue;
+    }
+    const RecordedRequest& request = *std::get<const RecordedRequest*>(entry);
+    if (!isWorthShowing(fault, request) && &request != eviction) continue;
+    std::string name = request.api;
+    if (fault.counts(request)) {
+      ++ordinal;
+      name = fmt::format("{}#{}", fault.api, ordinal);
+    }
+    std::string text = fmt::format("{:<17} {}: {}", name, shortened(request.clientId, 30), subjectOf(request));
+    if (!request.error.empty()) text += " -> " + request.error;
+    if (fault.hits(request) && !hasHit) {
+      hasHit = true;
       keep(kLinesBefore, kLinesAfter);
       text += fmt::format("   <== {}", wordingOf(fault).mark);
-    } else if (fault.hits(entry) && fault.kind == Kind::CrashInHang) {
+    } else if (fault.hits(request) && fault.kind == Kind::CrashInHang) {
       text += "   <== hangs too";
     }
-    if (&entry == eviction) text += "   <== loses its partitions, so uncommitted records are repeated";
-    if (&entry == eviction || entry.api.empty()) keep(kLinesAroundEvent, kLinesAroundEvent);
-    lines.push_back(plainLine(fmt::format("{:>6} ms  {}", entry.time - outcome.history.front().time, text)));
+    if (&request == eviction) {
+      text += "   <== loses its partitions, so uncommitted records are repeated";
+      keep(kLinesAroundEvent, kLinesAroundEvent);
+    }
+    addLine(request.time, text);
   }
   if (!hasHit) keep(kLinesBefore, 0);
   return abridged(lines, kept);

@@ -39,7 +39,10 @@ struct Report {
   std::optional<Finding> baseline;  ///< the run without a fault, if that is the reason
 
   /// Returns 0 if nothing has failed, 1 for findings, and 2 if the exploration has ended early without any.
-  [[nodiscard]] int exitCode() const { return !findings.empty() ? 1 : error ? 2 : 0; }
+  [[nodiscard]] int exitCode() const {
+    if (!findings.empty()) return 1;
+    return error ? 2 : 0;
+  }
   [[nodiscard]] std::string text() const;
   [[nodiscard]] std::string json() const;
 };

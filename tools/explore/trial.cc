@@ -9,6 +9,7 @@
 #include <exception>
 #include <thread>
 
+#include "base/check.h"
 #include "base/process.h"
 #include "explore/report.h"
 #include "faults/fault_table.h"
@@ -32,20 +33,29 @@ constexpr std::int64_t kReadAgain = 32;
 constexpr Millis kLongestLock{60'000};
 constexpr std::size_t kMaxRequests = 200'000;
 
-/// In the order of Kind.
-constexpr std::string_view kCommands[] = {"",
-                                          "drop-requests",
-                                          "drop-responses",
-                                          "hold-responses",
-                                          "fail-requests",
-                                          "hold-requests",
-                                          "hold-requests",
-                                          "hold-responses",
-                                          "hold-requests",
-                                          "fail-requests",
-                                          "hold-requests"};
+[[nodiscard]] std::string_view commandOf(const Fault& fault) {
+  switch (fault.kind) {
+    case Kind::None:
+      break;
+    case Kind::LoseRequest:
+      return "drop-requests";
+    case Kind::LoseResponse:
+      return "drop-responses";
+    case Kind::KillNode:
+    case Kind::CrashAfter:
+      return "hold-responses";
+    case Kind::Reject:
+    case Kind::RejectLong:
+      return "fail-requests";
+    case Kind::Evict:
+    case Kind::CrashBefore:
+    case Kind::KillLeader:
+    case Kind::CrashInHang:
+      return "hold-requests";
+  }
+  return "";
+}
 
-[[nodiscard]] std::string_view commandOf(const Fault& fault) { return kCommands[static_cast<std::size_t>(fault.kind)]; }
 /// Returns true if the trial must act as soon as the request is held. It learns of the other faults from the journal.
 [[nodiscard]] bool holds(const Fault& fault) { return commandOf(fault).starts_with("hold") && !fault.isLong(); }
 
@@ -92,7 +102,8 @@ void Trial::guarded(const std::function<void()>& commands) {
 void Trial::open(bool ownsMembers) {
   guarded([&] {
     const Requests earlier = readJournal(latest_);
-    opened_ = latest_ = earlier.empty() ? latest_ : earlier.back().number;
+    if (!earlier.empty()) latest_ = earlier.back().number;
+    opened_ = latest_;
     for (const RecordedRequest& request : earlier)
       if (ownsMembers && isJoin(request)) requests_[request.number] = request;
     arm();
@@ -107,7 +118,7 @@ void Trial::open(bool ownsMembers) {
 }
 
 void Trial::arm() {
-  const auto seen = std::ranges::count_if(requests_, [this](const auto& one) { return fault_.counts(one.second); });
+  const auto seen = std::ranges::count_if(requests_, [this](const auto& entry) { return fault_.counts(entry.second); });
   isArmed_ = !outcome_.isReached && seen < fault_.ordinal;
   if (!isArmed_) return;
   cluster_.runScenario(fmt::format("{} {} {} skip={} count={}{}", commandOf(fault_), fault_.api,
@@ -116,7 +127,7 @@ void Trial::arm() {
 }
 
 void Trial::watch() {
-  for (; isOpen_; refresh()) {
+  while (isOpen_) {
     const std::int64_t now = systemClock().wallMillis();
     if (isFaultLasting() && Millis(now - lastingSince_) >= kLongFault) {
       isCrashDue_ = fault_.isCrash();
@@ -125,10 +136,11 @@ void Trial::watch() {
     if (!isFaultLasting() && transactions_.isAbortDue(now, longWait_, fault_.waitsLonger)) abortLeftTransactions();
     if (isArmed_ && holds(fault_)) {
       for (auto n = kWatchInterval / kHeldWait; n > 0 && isArmed_ && isOpen_; --n) injectIfHeld(kHeldWait);
-      continue;
+    } else {
+      const MutexLock lock(mutex_);
+      if (closed_.waitUntil(mutex_, systemClock().now() + kWatchInterval, [this] { return !isOpen_; })) return;
     }
-    const MutexLock lock(mutex_);
-    if (closed_.waitUntil(mutex_, systemClock().now() + kWatchInterval, [this] { return !isOpen_; })) return;
+    refresh();
   }
 }
 
@@ -159,6 +171,7 @@ void Trial::close() {
 }
 
 void Trial::endLongFault() {
+  KLAMM_CHECK(fault_.isLong());
   outcome_.faultDuration = Millis(systemClock().wallMillis() - lastingSince_);
   addEvent(fmt::format("the {} after {}{}", fault_.isCrash() ? "hanging requests are dropped" : "rejections end",
                        secondsText(outcome_.faultDuration),
@@ -176,6 +189,7 @@ bool Trial::allowsStop() {
 }
 
 void Trial::injectIfHeld(Millis timeout) {
+  KLAMM_CHECK(isArmed_ && !outcome_.isReached);  // a run gets its fault only once
   int node = 0;
   try {
     node = cluster_.awaitHeld(fault_.api, 1, timeout);
@@ -203,7 +217,7 @@ void Trial::inject(int node) {
 void Trial::evict() {
   refresh();
   outcome_.isReached = expireMembers();
-  if (std::ranges::any_of(requests_, [](const auto& one) { return one.second.api == "ShareFetch"; })) {
+  if (std::ranges::any_of(requests_, [](const auto& entry) { return entry.second.api == "ShareFetch"; })) {
     addEvent(fmt::format("{} pass for the cluster, which ends the program's locks", secondsText(kLongestLock)));
     cluster_.advance(kLongestLock);
   }
@@ -246,7 +260,8 @@ bool Trial::expireMembers() {
   std::map<std::string, std::set<std::string>> members;
   for (const auto& [number, request] : requests_)
     if (isJoin(request)) members[request.group].insert(isWord(request.clientId) ? request.clientId : "");
-  if (std::erase_if(members, [](const auto& group) { return !isWord(group.first); }) > 0)
+  const std::size_t skippedGroups = std::erase_if(members, [](const auto& group) { return !isWord(group.first); });
+  if (skippedGroups > 0)
     note(
         "Members cannot be removed from a group whose id is not a single word, so a restart waits for their sessions.");
   for (const auto& [group, clients] : members) {
@@ -360,7 +375,7 @@ Requests Trial::history() const {
 
 void Trial::addEvent(std::string text) {
   const MutexLock lock(mutex_);
-  events_.push_back({.time = systemClock().wallMillis(), .detail = std::move(text)});
+  events_.push_back({.time = systemClock().wallMillis(), .text = std::move(text)});
 }
 
 std::set<std::string> Trial::topicsOf(const std::string& group) {
@@ -405,10 +420,7 @@ Outcome Trial::outcome(Failure failure) {
   outcome.wasFenced = transactions_.wasFenced();
   outcome.stop = stop_;
   const MutexLock lock(mutex_);
-  for (const RecordedRequest& event : events_) {
-    const auto isLater = [&](const RecordedRequest& request) { return request.time > event.time; };
-    outcome.history.insert(std::ranges::find_if(outcome.history, isLater), event);
-  }
+  outcome.events = events_;
   outcome.notes = notes_;
   return outcome;
 }

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/thread.h"
@@ -123,7 +124,7 @@ class Trial {
   std::set<std::string> activeGroups_ KLAMM_GUARDED_BY(mutex_);
   Topics written_ KLAMM_GUARDED_BY(mutex_);
   Topics committed_ KLAMM_GUARDED_BY(mutex_);
-  Requests events_ KLAMM_GUARDED_BY(mutex_);
+  std::vector<Event> events_ KLAMM_GUARDED_BY(mutex_);
   std::set<std::string> notes_ KLAMM_GUARDED_BY(mutex_);
   std::optional<TimePoint> idleSince_ KLAMM_GUARDED_BY(mutex_);
   CondVar closed_;

@@ -63,7 +63,9 @@ TEST(Planner, GivesEachSeriesOneLongFaultEvenIfTwoShareTheirRequests) {
 
 TEST(Planner, KillsTheLeaderOnlyOfReplicatedWritesWithAcks1) {
   Requests requests(6, produce("a"));
-  requests[3].detail = requests.emplace_back(produce("b", "single")).detail = "acks=1";
+  requests[3].detail = "acks=1";
+  requests.push_back(produce("b", "single"));
+  requests.back().detail = "acks=1";
   EXPECT_EQ(planOf(requests, requests, {.faults = {"kill-leader"}}), Texts{"kill-leader Produce#4 client=a"});
 }
 
@@ -88,7 +90,8 @@ Report explored(const std::function<void(const Fault&, Outcome&)>& change) {
 TEST(Explorer, GroupsEqualFailuresAndCountsTheirRepetitions) {
   int runs = 0;
   const Report report = explored([&](const Fault& fault, Outcome& outcome) {
-    if (++runs != 4 && fault.ordinal > 1) outcome.failure = {"the check failed", "\x1b[31mlost\x1b[0m\n"};
+    ++runs;
+    if (runs != 4 && fault.ordinal > 1) outcome.failure = {"the check failed", "\x1b[31mlost\x1b[0m\n"};
   });
   EXPECT_EQ(runs, 5);
   EXPECT_EQ(report.exitCode(), 1);
@@ -100,8 +103,10 @@ TEST(Explorer, GroupsEqualFailuresAndCountsTheirRepetitions) {
 
 TEST(Explorer, NeverCountsAnUnreachedFaultAsPassed) {
   int runs = 0;
-  const Report some =
-      explored([&](const Fault& fault, Outcome& outcome) { outcome.isReached = ++runs > 1 && fault.ordinal < 3; });
+  const Report some = explored([&](const Fault& fault, Outcome& outcome) {
+    ++runs;
+    outcome.isReached = runs > 1 && fault.ordinal < 3;
+  });
   EXPECT_TRUE(some.text().ends_with("2 runs, 0 failed, 1 not reached\n")) << some.text();
   EXPECT_EQ(explored([](const Fault&, Outcome& outcome) { outcome.isReached = false; }).exitCode(), 2);
 }
@@ -139,10 +144,11 @@ TEST(Explorer, SaysAfterAPassWhatTheRunsHaveNotTried) {
 }
 
 TEST(Finding, ShowsEveryEventAndTellsAnEvictionFromAnExit) {
-  Outcome outcome{.isReached = true, .history = Requests(100, produce("a")), .faultDuration = kLongFault};
+  Outcome outcome{.isReached = true, .history = Requests(99, produce("a")), .faultDuration = kLongFault};
   outcome.history[0].fault = "fail-request";
   outcome.history[40] = {.api = "LeaveGroup", .group = "g"};
-  outcome.history[80] = {.detail = "the rejections end"};
+  outcome.events = {{.time = 1, .text = "the rejections end"}};
+  for (std::size_t i = 80; i < outcome.history.size(); ++i) outcome.history[i].time = 2;
   const auto text = [&] { return Report{.findings = {{Fault::parse("reject-long Produce#1"), outcome}}}.text(); };
   for (const char* part :
        {"evicted from group g", "(30 more)", "group g   <== loses", "** the rejections end", "(17 more)"})
