@@ -94,7 +94,7 @@ klamm_harness(klamm_sim_quorum LIBRARY OPTIMIZED SOURCES quorum/describe.cc quor
 target_link_libraries(unit_raft PRIVATE klamm_sim_quorum)
 
 # What retention and compaction may do to a log, for the disk and cluster simulations.
-klamm_harness(klamm_sim_records LIBRARY OPTIMIZED SOURCES records/log_history.cc records/record.cc records/table_writer.cc LINK klamm_node)
+klamm_harness(klamm_sim_records LIBRARY OPTIMIZED SOURCES records/log_history.cc records/record.cc records/compacted_topic_writer.cc LINK klamm_node)
 
 # Random histories of a broker on a disk that fails.
 klamm_harness(klamm_sim_disk LIBRARY OPTIMIZED SOURCES disk/*.cc EXCEPT /main LINK klamm_faulty_disk klamm_sim_records klamm_sim_runner)
@@ -113,7 +113,7 @@ klamm_cases(sim.cluster.schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults.
 klamm_harness(klamm_sim_cluster LIBRARY OPTIMIZED SOURCES cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
-              cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc
+              cluster/ownership.cc cluster/compacted_topic.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc
               cluster/job_queue.cc cluster/share_group.cc cluster/share_ledger.cc
               LINK klamm_sim_nodes klamm_producer klamm_consumer)
 

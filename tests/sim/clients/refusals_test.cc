@@ -20,59 +20,60 @@ namespace {
 using namespace std::chrono_literals;
 using protocol::ApiKey;
 
-enum class Kind { Plain, Idempotent, Transactional, Consumer, Admin };
+enum class ClientKind { Plain, Idempotent, Transactional, Consumer, Admin };
 constexpr const char* kKindNames[] = {"Plain", "Idempotent", "Transactional", "Consumer", "Admin"};
 
 /// The refusal begins when a broker gets this request. A failed handshake also resets the connections, so the request's
 /// retry meets it. With ApiVersions, it is thus there from the start.
-struct Row {
-  Kind kind;
+struct RefusalCase {
+  ClientKind kind;
   ApiKey api;
   ErrorCode error;
   bool isFatal = false;  ///< it also ends Java's client
 };
 
-std::vector<Row> allRows() {
+std::vector<RefusalCase> allRows() {
   using enum ApiKey;
   constexpr ErrorCode topic = ErrorCode::TopicAuthorizationFailed, group = ErrorCode::GroupAuthorizationFailed,
                       id = ErrorCode::TransactionalIdAuthorizationFailed, fenced = ErrorCode::ProducerFenced;
-  std::vector<Row> rows;
-  const auto add = [&rows](Kind kind, const std::vector<std::pair<ApiKey, ErrorCode>>& denials) {
+  std::vector<RefusalCase> rows;
+  const auto add = [&rows](ClientKind kind, const std::vector<std::pair<ApiKey, ErrorCode>>& denials) {
     for (const auto& [api, denial] : denials) {
       for (const ErrorCode error : {ErrorCode::TlsFailed, ErrorCode::SaslAuthenticationFailed, denial})
         if (error != ErrorCode::None) rows.push_back({kind, api, error});
     }
   };
   constexpr ErrorCode none = ErrorCode::None;
-  for (const Kind kind : {Kind::Plain, Kind::Idempotent, Kind::Transactional, Kind::Consumer, Kind::Admin})
-    add(kind, {{ApiVersions, none}, {Metadata, kind == Kind::Admin ? none : topic}});
-  add(Kind::Plain, {{Produce, topic}});
-  add(Kind::Idempotent, {{InitProducerId, ErrorCode::ClusterAuthorizationFailed}, {Produce, topic}});
-  add(Kind::Transactional, {{FindCoordinator, id},
-                            {InitProducerId, id},
-                            {AddPartitionsToTxn, topic},
-                            {Produce, topic},
-                            {AddOffsetsToTxn, group},
-                            {TxnOffsetCommit, group},
-                            {EndTxn, none}});
-  add(Kind::Consumer, {{FindCoordinator, group},
-                       {JoinGroup, group},
-                       {SyncGroup, group},
-                       {Heartbeat, group},
-                       {OffsetFetch, group},
-                       {ListOffsets, topic},
-                       {Fetch, topic},
-                       {OffsetCommit, group}});
-  add(Kind::Admin, {{CreateTopics, topic}, {ListOffsets, topic}, {FindCoordinator, group}, {OffsetFetch, group}});
+  for (const ClientKind kind :
+       {ClientKind::Plain, ClientKind::Idempotent, ClientKind::Transactional, ClientKind::Consumer, ClientKind::Admin})
+    add(kind, {{ApiVersions, none}, {Metadata, kind == ClientKind::Admin ? none : topic}});
+  add(ClientKind::Plain, {{Produce, topic}});
+  add(ClientKind::Idempotent, {{InitProducerId, ErrorCode::ClusterAuthorizationFailed}, {Produce, topic}});
+  add(ClientKind::Transactional, {{FindCoordinator, id},
+                                  {InitProducerId, id},
+                                  {AddPartitionsToTxn, topic},
+                                  {Produce, topic},
+                                  {AddOffsetsToTxn, group},
+                                  {TxnOffsetCommit, group},
+                                  {EndTxn, none}});
+  add(ClientKind::Consumer, {{FindCoordinator, group},
+                             {JoinGroup, group},
+                             {SyncGroup, group},
+                             {Heartbeat, group},
+                             {OffsetFetch, group},
+                             {ListOffsets, topic},
+                             {Fetch, topic},
+                             {OffsetCommit, group}});
+  add(ClientKind::Admin, {{CreateTopics, topic}, {ListOffsets, topic}, {FindCoordinator, group}, {OffsetFetch, group}});
   for (const ApiKey api : {AddPartitionsToTxn, Produce, AddOffsetsToTxn, TxnOffsetCommit, EndTxn}) {
     for (const ErrorCode error : {id, fenced})
-      rows.push_back({.kind = Kind::Transactional, .api = api, .error = error, .isFatal = true});
+      rows.push_back({.kind = ClientKind::Transactional, .api = api, .error = error, .isFatal = true});
   }
   return rows;
 }
 
 /// Threading: only the simulation's thread.
-class PassingRefusal : public ::testing::TestWithParam<Row> {
+class PassingRefusal : public ::testing::TestWithParam<RefusalCase> {
  protected:
   using TextProducer = Producer<std::string, std::string>;
   /// One round of an application's work, which throws if it fails.
@@ -80,7 +81,7 @@ class PassingRefusal : public ::testing::TestWithParam<Row> {
   static constexpr auto kLasts = 3s;
 
   void refuse() {
-    const Row row = GetParam();
+    const RefusalCase row = GetParam();
     begunAt_ = world_.now();
     if (client::isAuthenticationFailure(row.error))
       cluster_.failHandshakes(row.error);
@@ -157,10 +158,10 @@ class PassingRefusal : public ::testing::TestWithParam<Row> {
     };
   }
 
-  Round start(Kind kind) {
-    if (kind == Kind::Consumer) return consuming();
-    if (kind == Kind::Admin) return administering();
-    return kind == Kind::Transactional ? transacting() : producing(kind == Kind::Idempotent);
+  Round start(ClientKind kind) {
+    if (kind == ClientKind::Consumer) return consuming();
+    if (kind == ClientKind::Admin) return administering();
+    return kind == ClientKind::Transactional ? transacting() : producing(kind == ClientKind::Idempotent);
   }
 
   /// Repeats the round until one that began after the refusal succeeds. Returns the last one's error.
@@ -187,18 +188,18 @@ class PassingRefusal : public ::testing::TestWithParam<Row> {
 };
 
 TEST_P(PassingRefusal, IsForgottenOnceItEnds) {
-  const Row row = GetParam();
+  const RefusalCase row = GetParam();
   cluster_.createTopic("t", 1);
   Error last;
   world_.start("application", [&] {
     world_.sleep(100ms);
-    if (row.kind == Kind::Consumer) producing(false)();
+    if (row.kind == ClientKind::Consumer) producing(false)();
     cluster_.onRequest = [&](const Request& request) {
       if (request.api() == row.api && !begunAt_) refuse();
     };
     last = work(start(row.kind));
   });
-  ASSERT_EQ(world_.run(1h), World::End::AllDone) << world_.whoWaits();
+  ASSERT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.whoWaits();
   ASSERT_TRUE(begunAt_) << "the client never sent the request";
   EXPECT_TRUE(row.isFatal ? last.fatal() : !last) << last;
   const bool isHandshake = client::isAuthenticationFailure(row.error);
@@ -213,8 +214,8 @@ TEST_P(PassingRefusal, IsForgottenOnceItEnds) {
   }
 }
 
-std::string rowName(const ::testing::TestParamInfo<Row>& info) {
-  const Row& row = info.param;
+std::string rowName(const ::testing::TestParamInfo<RefusalCase>& info) {
+  const RefusalCase& row = info.param;
   return fmt::format("{}_{}_{}", kKindNames[static_cast<int>(row.kind)], protocol::apiInfo(row.api).name,
                      errorName(row.error));
 }

@@ -38,7 +38,7 @@ class ClientCases : public ::testing::Test {
   /// Runs an application to completion.
   void play(std::function<void()> app) {
     world_.start("application", std::move(app));
-    EXPECT_EQ(world_.run(1h), World::End::AllDone) << world_.whoWaits();
+    EXPECT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.whoWaits();
   }
   Config config(const Settings& more = {}) {
     Config config{{"bootstrap.servers", cluster_->bootstrap()}};
@@ -328,7 +328,7 @@ TEST_F(ClientCases, ProducerReconnectsAfterAnyAllocationFailure) {
         producer.send({.topic = "t", .value = "x"}, nullptr);
       } catch (const std::bad_alloc&) {
       }
-      Memory::calm();
+      Memory::disarm();
       EXPECT_LT(deliver(producer, "t", error), 1.0) << "allocation " << allocation;
     }
     EXPECT_FALSE(error);
@@ -357,7 +357,7 @@ TEST_F(ClientCases, EveryRecordGetsOneResultAfterAnAllocationFailsOnTheIoThread)
       }
       EXPECT_EQ(results, std::vector<int>(12, 1)) << "allocation " << allocation;
       producer.close();
-      Memory::calm();
+      Memory::disarm();
     }
     EXPECT_GT(failedProducers, 0);
   });
@@ -451,7 +451,7 @@ TEST_F(ClientCases, LogsUnknownTopicAssignmentAndUnreachableBrokerPromptly) {
   });
 }
 
-struct Hooks final : RebalanceListener {
+struct CallbackListener final : RebalanceListener {
   void onPartitionsAssigned(const TopicPartitions&) override {}
   void onPartitionsRevoked(const TopicPartitions&) override {
     if (++revocations < 5) revoked();  // limits the recursion
@@ -471,19 +471,19 @@ class ListenerCases : public ClientCases {
   TextConsumer member() {
     fill("t");
     TextConsumer consumer(readerConfig({{"group.id", std::to_string(++groups_)}, {"enable.auto.commit", "false"}}));
-    hooks_ = std::make_shared<Hooks>();
-    consumer.subscribe({"t"}, hooks_);
+    listener_ = std::make_shared<CallbackListener>();
+    consumer.subscribe({"t"}, listener_);
     EXPECT_FALSE(consumer.poll(30s).empty());
     return consumer;
   }
-  std::shared_ptr<Hooks> hooks_;
+  std::shared_ptr<CallbackListener> listener_;
   int groups_ = 0;
 };
 
 TEST_F(ListenerCases, ACommitInsideUnsubscribeIsStored) {
   play([&] {
     TextConsumer consumer = member();
-    hooks_->revoked = [&] { consumer.commitSync(); };
+    listener_->revoked = [&] { consumer.commitSync(); };
     consumer.unsubscribe();
     OffsetMap committed = consumer.committed({{"t", 0}});
     EXPECT_EQ((committed[{"t", 0}].offset), 1);
@@ -493,7 +493,7 @@ TEST_F(ListenerCases, ACommitInsideUnsubscribeIsStored) {
 TEST_F(ListenerCases, UnsubscribeTakesEffectEvenIfListenerThrows) {
   play([&] {
     TextConsumer consumer = member();
-    hooks_->revoked = [] { throw std::logic_error("of the listener"); };
+    listener_->revoked = [] { throw std::logic_error("of the listener"); };
     EXPECT_THROW(consumer.unsubscribe(), std::logic_error);
     EXPECT_TRUE(consumer.subscription().empty());
   });
@@ -511,11 +511,11 @@ TEST_F(ListenerCases, AListenerThatUnsubscribesOrClosesIsCalledOnce) {
     for (const Step outer : {rebalance, unsubscribe, close}) {
       for (const Step inner : {unsubscribe, close}) {
         TextConsumer consumer = member();
-        hooks_->revoked = [&] { inner(consumer); };
+        listener_->revoked = [&] { inner(consumer); };
         const TimePoint began = world_.now();
         outer(consumer);
         consumer.close();
-        EXPECT_EQ(hooks_->revocations, 1) << "case " << groups_;
+        EXPECT_EQ(listener_->revocations, 1) << "case " << groups_;
         EXPECT_LT(world_.now() - began, 5s) << "case " << groups_;
       }
     }

@@ -37,16 +37,16 @@ class Applications::Member final : public RebalanceListener {
 
  private:
   void onPartitionsAssigned(const TopicPartitions& partitions) override {
-    for (const TopicPartition& one : partitions)
-      owner_.ownership_.take(name_, consumer_.groupMetadata().memberId, one.partition);
+    for (const TopicPartition& topicPartition : partitions)
+      owner_.ownership_.take(name_, consumer_.groupMetadata().memberId, topicPartition.partition);
   }
 
   /// A slow listener gives the other members time to take a partition too early.
   void onPartitionsRevoked(const TopicPartitions& partitions) override {
     if (owner_.protocol_ != Protocol::Eager && cluster_.onceIn(2)) owner_.machine_.sleep(Millis(cluster_.below(1500)));
-    for (const TopicPartition& one : partitions) {
-      next_.erase(one.partition);
-      owner_.ownership_.release(name_, one.partition);
+    for (const TopicPartition& topicPartition : partitions) {
+      next_.erase(topicPartition.partition);
+      owner_.ownership_.release(name_, topicPartition.partition);
     }
   }
 
@@ -166,7 +166,9 @@ void Applications::onSent(std::int32_t partition, std::int64_t number, std::int6
 }
 
 bool Applications::isDone() const {
-  const auto isComplete = [](const Progress& one) { return one.acknowledged == one.sent && one.committed == one.sent; };
+  const auto isComplete = [](const Progress& state) {
+    return state.acknowledged == state.sent && state.committed == state.sent;
+  };
   return isFinishing_ && std::all_of(progress_.begin(), progress_.end(), isComplete);
 }
 

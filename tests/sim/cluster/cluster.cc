@@ -12,8 +12,8 @@ namespace klamm::cluster_sim {
 using broker::config::BrokerConfig;
 using broker::server::Server;
 
-struct Cluster::Running {
-  Running(Cluster& cluster, std::int32_t id)
+struct Cluster::NodeProcess {
+  NodeProcess(Cluster& cluster, std::int32_t id)
       : loop(cluster.scheduler),
         worker(loop, *cluster.random),
         cleaner(loop, *cluster.random),
@@ -79,7 +79,7 @@ struct Cluster::Machine {
   test::FaultyDisk disk;
   int boots = 0;
   int starts = 0;
-  std::unique_ptr<Running> running;
+  std::unique_ptr<NodeProcess> running;
 };
 
 Cluster::Cluster(Options options)
@@ -113,9 +113,9 @@ void Cluster::start(std::int32_t id) {
   Machine& host = machine(id);
   if (host.running) return;
   trace.logEvent("node {} starts", id);
-  host.running = std::make_unique<Running>(*this, host.nodeId);
+  host.running = std::make_unique<NodeProcess>(*this, host.nodeId);
   host.starts = ++starts_;
-  Running& run = *host.running;
+  NodeProcess& run = *host.running;
   run.loop.process->afterEvent = [this, &host] { noteEvent(host); };
   broker::Node::Options options{
       .config = host.config, .disk = host.disk, .worker = run.worker, .loop = run.loop, .random = *random};
@@ -158,7 +158,7 @@ void Cluster::onFailed(Machine& host, const Error& error) {
 
 void Cluster::end(Machine& host) {
   if (!host.running) return;
-  Running& run = *host.running;
+  NodeProcess& run = *host.running;
   run.loop.process->isAlive = false;
   host.disk.endProcessAfter(0);
   run.brokerServer.reset();
@@ -189,7 +189,7 @@ void Cluster::kill(std::int32_t id, bool losesPower) {
 void Cluster::stop(std::int32_t id) { stop(machine(id)); }
 
 void Cluster::stop(Machine& host) {
-  Running* run = host.running.get();
+  NodeProcess* run = host.running.get();
   if (run == nullptr || std::exchange(run->isStopping, true)) return;
   trace.logEvent("node {} stops", host.place);
   const auto close = [this, &host, run] {
@@ -228,9 +228,9 @@ void Cluster::swapWithTwin(std::int32_t id) {
   std::swap(machines_.at(static_cast<std::size_t>(id - 1)), machines_.back());
 }
 
-void Cluster::swapAddresses(std::int32_t one, std::int32_t other) {
-  trace.logEvent("nodes {} and {} swap their addresses", one, other);
-  std::swap(machine(one).port, machine(other).port);
+void Cluster::swapAddresses(std::int32_t first, std::int32_t second) {
+  trace.logEvent("nodes {} and {} swap their addresses", first, second);
+  std::swap(machine(first).port, machine(second).port);
 }
 
 void Cluster::toggleDirectory(std::int32_t id, bool keepsPartitions) {
@@ -265,7 +265,7 @@ void Cluster::slowDisk(std::int32_t id, Duration time) {
 }
 
 void Cluster::failDirectory(std::int32_t id, bool isReplaced) {
-  Running* run = machine(id).running.get();
+  NodeProcess* run = machine(id).running.get();
   if (!options_.hasSecondDirectory || run == nullptr || std::exchange(run->hasFailingDirectory, true)) return;
   trace.logEvent("a log directory of node {} begins to fail{}", id, isReplaced ? " and will be replaced" : "");
   run->isDirectoryReplaced = isReplaced;

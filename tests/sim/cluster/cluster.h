@@ -78,7 +78,7 @@ class Cluster {
   void copyToTwin(std::int32_t id);
   /// Exchanges the roles of the two machines: `id` then names the copy, and twin() the original.
   void swapWithTwin(std::int32_t id);
-  void swapAddresses(std::int32_t one, std::int32_t other);
+  void swapAddresses(std::int32_t first, std::int32_t second);
   /// Removes the second log directory of a stopped broker, or adds an empty one. `keepsPartitions` first moves its
   /// partitions to the first directory.
   void toggleDirectory(std::int32_t id, bool keepsPartitions);
@@ -115,7 +115,7 @@ class Cluster {
 
  private:
   struct Machine;
-  struct Running;
+  struct NodeProcess;
   [[nodiscard]] Machine& machine(std::int32_t id);
   [[nodiscard]] broker::config::BrokerConfig configOf(std::int32_t id) const;
   [[nodiscard]] std::int32_t firstVoter() const noexcept {

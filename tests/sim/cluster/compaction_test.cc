@@ -14,7 +14,7 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
 
   OfflineReplicaMissesTombstone() : Schedule(kBusyCleaner) {}
 
-  void append(const sim::TableWriter::Write& write) {
+  void append(const sim::CompactedTopicWriter::Write& write) {
     cluster.node(1)->context().replicas.append(kOrders, write.batch, write.params,
                                                [](const auto& result) { EXPECT_EQ(result.error.context(), ""); });
     cluster.pass(150ms);
@@ -38,7 +38,7 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
   }
   /// Revokes the record, and keeps the cleaner busy for long enough to remove all traces of it.
   void revoke() {
-    auto marker = sim::TableWriter::endTransaction(kProducer, false, cluster.scheduler.clock().wallMillis());
+    auto marker = sim::CompactedTopicWriter::endTransaction(kProducer, false, cluster.scheduler.clock().wallMillis());
     GetParam() ? append(marker) : put("key", std::nullopt);
     // The cleaner keeps a producer's last batch and its marker, unless the producer has a newer epoch.
     marker.batch =
@@ -49,11 +49,12 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
     for (int i = 0; i < 20; ++i) put("other", asBytes("filler"));
   }
   bool hasRevocation(std::int32_t id) {
-    return std::ranges::any_of(Cluster::read(replica(id), 0),
-                               [](const Record& one) { return one.isTombstone || one.kind == Record::Kind::Abort; });
+    return std::ranges::any_of(Cluster::read(replica(id), 0), [](const Record& record) {
+      return record.isTombstone || record.kind == Record::Kind::Abort;
+    });
   }
   void expectRevokedOnLeader3() {
-    settle();
+    awaitStable();
     EXPECT_EQ(reassign(Ids{3}), ErrorCode::None);
     awaitLeader(3);
     EXPECT_EQ(replica(3).log().lastStableOffset(), replica(3).logEndOffset());
@@ -73,7 +74,7 @@ TEST_P(OfflineReplicaMissesTombstone, TheOthersKeepItUntilTheReplicaIsBack) {
   EXPECT_TRUE(hasRevocation(1));
   EXPECT_TRUE(hasRevocation(2));
   cluster.start(3);
-  settle();
+  awaitStable();
   for (int i = 0; i < 20; ++i) put("other", asBytes("filler"));
   for (const std::int32_t id : {1, 2, 3}) EXPECT_FALSE(hasRevocation(id)) << id;
   expectRevokedOnLeader3();
@@ -126,10 +127,11 @@ TEST_P(OfflineReplicaMissesTombstone, AReplicaThatWasUnassignedMeanwhileStartsOv
 TEST_P(OfflineReplicaMissesTombstone, ANewReplicaStartsOverIfTheLeaderChangesMidCopy) {
   store({1, 2});
   // Broker 2 does not learn of the new replica, which gets only the first segment.
-  cluster.network.hold([this](const auto& one) {
-    if (one.api != ApiKey::Fetch || !one.isResponse) return false;
+  cluster.network.hold([this](const auto& message) {
+    if (message.api != ApiKey::Fetch || !message.isResponse) return false;
     const broker::Partition* copy = cluster.replica(3, kOrders);
-    return one.isOnControllerPort ? one.to == 2 : one.to == 3 && copy != nullptr && copy->logEndOffset() > 0;
+    return message.isOnControllerPort ? message.to == 2
+                                      : message.to == 3 && copy != nullptr && copy->logEndOffset() > 0;
   });
   reassign(Ids{1, 2, 3});
   revoke();

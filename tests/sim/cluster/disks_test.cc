@@ -16,7 +16,7 @@ TEST_F(Schedule, WithFlushMessagesEveryReplicaSyncsARecordBeforeItIsAcknowledged
   }
   for (const std::int32_t id : {1, 2, 3}) cluster.kill(id, true);
   for (const std::int32_t id : {1, 2, 3}) cluster.start(id);
-  settle();
+  awaitStable();
   for (const std::int32_t id : {1, 2, 3}) EXPECT_EQ(logOf(id).size(), 2U) << id;
 }
 

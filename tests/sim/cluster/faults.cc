@@ -175,15 +175,16 @@ void Faults::holdMessages() {
   const std::int32_t id = anyNode();
   const bool isResponse = cluster_.onceIn(2);
   const auto kind = cluster_.anyOf<std::pair<const char*, Network::Filter>>({
-      {"AlterPartition", [](const Message& one) { return one.api == ApiKey::AlterPartition; }},
-      {"BrokerHeartbeat", [](const Message& one) { return one.api == ApiKey::BrokerHeartbeat; }},
-      {"Produce", [](const Message& one) { return one.api == ApiKey::Produce; }},
-      {"metadata Fetch", [](const Message& one) { return one.api == ApiKey::Fetch && one.isOnControllerPort; }},
+      {"AlterPartition", [](const Message& message) { return message.api == ApiKey::AlterPartition; }},
+      {"BrokerHeartbeat", [](const Message& message) { return message.api == ApiKey::BrokerHeartbeat; }},
+      {"Produce", [](const Message& message) { return message.api == ApiKey::Produce; }},
+      {"metadata Fetch",
+       [](const Message& message) { return message.api == ApiKey::Fetch && message.isOnControllerPort; }},
       {"replica Fetch", isReplicaFetch},
   });
   cluster_.trace.logEvent("{} {} from and to node {} are held", kind.first, isResponse ? "responses" : "requests", id);
-  cluster_.network.hold([id, isResponse, matches = kind.second](const Message& one) {
-    return one.isResponse == isResponse && (one.from == id || one.to == id) && matches(one);
+  cluster_.network.hold([id, isResponse, matches = kind.second](const Message& message) {
+    return message.isResponse == isResponse && (message.from == id || message.to == id) && matches(message);
   });
 }
 
@@ -218,12 +219,13 @@ void Faults::outdateProposal() {
   pause(300);
   const std::int32_t victim = cluster_.anyOf(followers);
   cluster_.trace.logEvent("node {} gets no records", victim);
-  cluster_.network.hold([victim](const Message& one) { return isProposal(one) || bringsRecordsTo(victim, one); });
+  cluster_.network.hold(
+      [victim](const Message& message) { return isProposal(message) || bringsRecordsTo(victim, message); });
   crash(victim, true);
   cluster_.start(victim);
   (void)cluster_.await([&] { return cluster_.serves(victim); }, 1s);
   cluster_.trace.logEvent("AlterPartition requests pass");
-  cluster_.network.hold([victim](const Message& one) { return bringsRecordsTo(victim, one); });
+  cluster_.network.hold([victim](const Message& message) { return bringsRecordsTo(victim, message); });
 }
 
 void Faults::churnLeaders() {
@@ -234,8 +236,8 @@ void Faults::churnLeaders() {
     if (state.leader < 0) return;
     const std::int32_t informed = cluster_.anyOf(state.replicas);
     cluster_.trace.logEvent("only node {} may fetch, and only from node {}", informed, state.leader);
-    cluster_.network.hold([informed, leader = state.leader](const Message& one) {
-      return isReplicaFetch(one) && one.isResponse && (one.from != leader || one.to != informed);
+    cluster_.network.hold([informed, leader = state.leader](const Message& message) {
+      return isReplicaFetch(message) && message.isResponse && (message.from != leader || message.to != informed);
     });
     pause(cluster_.onceIn(2) ? 20 : 600);
     depose(state.leader);
@@ -264,8 +266,9 @@ void Faults::holdForAWhile(ApiKey api) {
   // Let retries on new connections through, so that the held messages arrive after them.
   const TimePoint until = cluster_.scheduler.now() + Millis(cluster_.below(1000));
   cluster_.trace.logEvent("{} {} are held", protocol::apiInfo(api).name, isResponse ? "responses" : "requests");
-  cluster_.network.hold(
-      [=](const Message& one) { return one.api == api && one.isResponse == isResponse && one.sent < until; });
+  cluster_.network.hold([=](const Message& message) {
+    return message.api == api && message.isResponse == isResponse && message.sent < until;
+  });
   pause(2000);
 }
 
@@ -275,9 +278,10 @@ void Faults::moveCoordinator() {
   const bool holdsMarkers = cluster_.onceIn(2);
   heal();
   cluster_.trace.logEvent("the {} of coordinator {} are held", holdsMarkers ? "markers" : "records", old);
-  cluster_.network.hold([=](const Message& one) {
-    if (one.from != old) return false;
-    return holdsMarkers ? one.api == ApiKey::WriteTxnMarkers && !one.isResponse : isReplicaFetch(one) && one.isResponse;
+  cluster_.network.hold([=](const Message& message) {
+    if (message.from != old) return false;
+    return holdsMarkers ? message.api == ApiKey::WriteTxnMarkers && !message.isResponse
+                        : isReplicaFetch(message) && message.isResponse;
   });
   pause(1200);
   depose(old);
@@ -300,7 +304,7 @@ void Faults::outrunReplica() {
   heal();
   if (cluster_.onceIn(2)) {
     cluster_.trace.logEvent("node {} gets no records", id);
-    cluster_.network.hold([id](const Message& one) { return bringsRecordsTo(id, one); });
+    cluster_.network.hold([id](const Message& message) { return bringsRecordsTo(id, message); });
     pause(5000);
     heal();
     return;
@@ -371,13 +375,13 @@ void Faults::replaceFrozen() {
 }
 
 void Faults::swapAddresses() {
-  const std::int32_t one = anyBroker();
-  const std::int32_t other = anyBroker();
-  if (one == other || !takeDown(one) || !takeDown(other)) return;
-  cluster_.swapAddresses(one, other);
-  cluster_.start(one);
+  const std::int32_t first = anyBroker();
+  const std::int32_t second = anyBroker();
+  if (first == second || !takeDown(first) || !takeDown(second)) return;
+  cluster_.swapAddresses(first, second);
+  cluster_.start(first);
   pause(200);
-  cluster_.start(other);
+  cluster_.start(second);
 }
 
 void Faults::changeDirectories() {

@@ -76,13 +76,13 @@ void Invariants::checkImage(std::int32_t id) {
 
 void Invariants::checkReplicas(std::int32_t id) {
   auto& replicas = cluster_.node(id)->context().replicas;
-  for (auto* one = replicas.after({}); one != nullptr; one = replicas.after(one->topicPartition()))
-    history(one->topicId(), one->topicPartition().partition).observe(id, *one);
+  for (auto* replica = replicas.after({}); replica != nullptr; replica = replicas.after(replica->topicPartition()))
+    history(replica->topicId(), replica->topicPartition().partition).observe(id, *replica);
   if (std::exchange(imageOffset_, cluster_.image()->offset()) == cluster_.image()->offset()) return;
   for (auto& [name, history] : histories_) history.checkEligibleLeaders();
 }
 
-bool Invariants::isSettled() {
+bool Invariants::isStable() {
   for (std::int32_t id = 1; id <= cluster_.brokers(); ++id)
     if (!cluster_.serves(id)) return false;
   if (cluster_.node(cluster_.twin()) != nullptr) return false;  // a replaced process must stop by itself

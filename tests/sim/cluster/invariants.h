@@ -29,7 +29,7 @@ class Invariants {
   void checkImages();
   /// Returns whether all nodes have the same metadata, and all replicas are in sync with everything committed and
   /// are in their assigned directories.
-  [[nodiscard]] bool isSettled();
+  [[nodiscard]] bool isStable();
 
  private:
   void checkImage(std::int32_t id);

@@ -48,7 +48,7 @@ TEST_F(Operator, AReplacedProcessDoesNotAcknowledgeRecordsEvenBeforeItLearnsOfIt
   ASSERT_NE(cluster.node(cluster.twin()), nullptr);
   EXPECT_THAT(Cluster::read(*cluster.replica(cluster.twin(), kOrders), 0), ElementsAre());
   cluster.network.heal();
-  settle();
+  awaitStable();
 }
 
 TEST_F(Operator, AReplacedProcessStopsAndNeverTakesItsIdBack) {
@@ -61,7 +61,7 @@ TEST_F(Operator, AReplacedProcessStopsAndNeverTakesItsIdBack) {
   await("the old process stops", [&] { return cluster.node(cluster.twin()) == nullptr; });
   EXPECT_EQ(controller().image->broker(2)->epoch, epoch);
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("only on the copy"));
 }
 
@@ -100,7 +100,7 @@ TEST_F(Operator, ReplicationContinuesAfterTwoBrokersSwapTheirAddresses) {
   for (const std::int32_t id : {4, 5, 6, 3}) cluster.start(id);
   await("broker 3 is back", [&] { return cluster.serves(3); });
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_EQ(elect(false), ErrorCode::None);
   awaitLeader(2);
   produce(2, "after");
@@ -134,7 +134,7 @@ TEST_F(Operator, ASoleReplicaLeadsAgainAfterEligibleLeadersAreTurnedOn) {
   await("there is no leader", [&] { return state().leader == -1; });
   setElrLevel(1);
   cluster.start(2);
-  settle();
+  awaitStable();
 }
 
 class OperatorOfCombinedNodes : public Operator {
@@ -153,9 +153,9 @@ TEST_F(OperatorOfCombinedNodes, TheLastNodeLeadsAfterEveryOrderOfCleanStops) {
     EXPECT_TRUE(replica(order[2]).isLeader());
     stop(order[2]);
     for (const std::int32_t id : order) cluster.start(id);
-    EXPECT_TRUE(cluster.await([&] { return invariants.isSettled(); }, 5s)) << "no session should have to expire";
+    EXPECT_TRUE(cluster.await([&] { return invariants.isStable(); }, 5s)) << "no session should have to expire";
     (void)elect(false);
-    settle();
+    awaitStable();
   } while (std::next_permutation(order.begin(), order.end()));
 }
 
@@ -178,7 +178,7 @@ class OperatorOfTwoDirectories : public Operator {
     ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
     cluster.toggleDirectory(2, false);
     cluster.start(2);
-    settle();
+    awaitStable();
     produce(1, "not in the backup");
     stop(1);
     stop(2);
@@ -190,7 +190,7 @@ TEST_F(OperatorOfTwoDirectories, AnEligibleReplicaInARemovedDirectoryIsCopiedAga
   ASSERT_EQ(state().eligibleLeaderReplicas, Ids{2});
   cluster.toggleDirectory(2, false);
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
 }
 
@@ -257,7 +257,7 @@ TEST_F(Operator, APartitionThatWasTakenAwayIsNotReplacedByAnEmptyLeader) {
   stop(2);
   ASSERT_TRUE(cluster.disk(2).rename("/elsewhere", "/data/orders-0"));
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(1), ElementsAre("kept"));
 }
 
@@ -270,7 +270,7 @@ TEST_F(OperatorOfTwoDirectories, DeletedRecordsStayDeletedWhenAPartitionIsMoved)
   stop(2);
   ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/data/orders-0"));
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_EQ(replica(2).logStartOffset(), 1);
 }
 
@@ -308,7 +308,7 @@ TEST_F(OperatorOfTwoDirectories, APartitionThatIsMovedOffAFailedDiskIsRecovered)
   stop(2);  // marks only the first directory clean
   cluster.toggleDirectory(2, true);
   cluster.start(2);
-  settle();
+  awaitStable();
 }
 
 TEST_F(OperatorOfTwoDirectories, AMovedPartitionIsFoundAndReportedEvenIfTheControllerFails) {

@@ -27,7 +27,7 @@ bool Ownership::holds(const std::string& client, std::int32_t partition) const {
 }
 
 bool Ownership::isInGroup(const std::string& memberId) const {
-  const auto isMember = [&](const auto& one) { return one.memberId == memberId; };
+  const auto isMember = [&](const auto& member) { return member.memberId == memberId; };
   bool isIn = false;
   for (const Record& stored : invariants_.history(kOffsets).committed().records()) {
     const auto value = stored.isTombstone ? std::nullopt : std::optional(Buffer::copyOf(stored.value));

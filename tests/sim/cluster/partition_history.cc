@@ -37,7 +37,7 @@ void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
                     .bytesAppended = log.bytesAppended(),
                     .bytes = log.sizeInBytes(),
                     .cleanedUpTo = log.cleanedUpTo()};
-  Copy& copy = copies_[id];
+  ObservedReplica& copy = copies_[id];
   isCompacted_ |= log.config().compact && log.isSwapping();
   if (state == copy.state || log.failure()) return;
   name_ = log.name();
@@ -69,13 +69,13 @@ void PartitionHistory::report(std::int32_t id, const std::optional<sim::LogHisto
     cluster_.reportViolation(violation->invariant, "{} on node {}: offset {}", name_, id, violation->offset);
 }
 
-void PartitionHistory::checkGaps(std::int32_t id, const Copy& copy) {
+void PartitionHistory::checkGaps(std::int32_t id, const ObservedReplica& copy) {
   const std::size_t before = committed_.removedTombstones();
   report(id, committed_.checkGaps({copy.records, copy.state.start, copy.state.end}, isCompacted_));
   cluster_.trace.report[sim::Count::RemovedTombstones] += committed_.removedTombstones() - before;
 }
 
-void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& replica) {
+void PartitionHistory::read(ObservedReplica& copy, const State& state, broker::Partition& replica) {
   const State before = std::exchange(copy.state, state);
   const bool hasOnlyGrown = state.starts == before.starts && state.start == before.start && state.end >= before.end &&
                             state.bytes - before.bytes == state.bytesAppended - before.bytesAppended;
@@ -96,7 +96,7 @@ void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& r
   }
 }
 
-std::int64_t PartitionHistory::match(Copy& copy) const {
+std::int64_t PartitionHistory::match(ObservedReplica& copy) const {
   const std::int64_t limit = std::min(copy.state.end, end());
   for (; copy.matched < limit; ++copy.matched) {
     const Record* record = sim::findRecord(copy.records, copy.matched);  // checkGaps() has approved any gap
@@ -105,7 +105,7 @@ std::int64_t PartitionHistory::match(Copy& copy) const {
   return copy.matched;
 }
 
-void PartitionHistory::commit(std::int32_t id, Copy& copy) {
+void PartitionHistory::commit(std::int32_t id, ObservedReplica& copy) {
   if (copy.records.empty()) return;
   while (match(copy) < copy.state.highWatermark) {
     if (copy.matched != end()) {
@@ -129,7 +129,7 @@ void PartitionHistory::checkEligibleLeaders() {
   for (const auto* eligible : {&now.isr, &now.eligibleLeaderReplicas}) {
     for (const std::int32_t id : *eligible) {
       // A starting broker that finds a damaged replica gives up its eligibility before it becomes live.
-      Copy& copy = copies_[id];
+      ObservedReplica& copy = copies_[id];
       if (copy.state.isLive && (match(copy) < end() || copy.state.start > deletedBelow_))
         cluster_.reportViolation("an eligible leader lacks a committed record", "{} on node {}: offset {}", name_, id,
                                  copy.matched);
@@ -138,12 +138,12 @@ void PartitionHistory::checkEligibleLeaders() {
 }
 
 /// The logs are equal below the high watermark, so replicas that pass this check agree with each other.
-void PartitionHistory::checkTransactions(std::int32_t id, const Copy& copy, broker::log::PartitionLog& log) {
+void PartitionHistory::checkTransactions(std::int32_t id, const ObservedReplica& copy, broker::log::PartitionLog& log) {
   if (copy.state.start > 0) return;  // it has lost its first segment, or is a topic without transactions
   const LoggedTransactions expected(copy.records);
   Ranges indexed;
-  for (const auto& one : log.abortedTransactions(0, copy.state.end))
-    indexed.push_back({one.producerId, one.firstOffset, one.lastOffset});
+  for (const auto& transaction : log.abortedTransactions(0, copy.state.end))
+    indexed.push_back({transaction.producerId, transaction.firstOffset, transaction.lastOffset});
   if (indexed != expected.aborted)
     cluster_.reportViolation("the aborted ranges contradict the log", "{} on node {}: {} instead of {}", name_, id,
                              indexed, expected.aborted);

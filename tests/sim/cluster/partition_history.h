@@ -50,7 +50,7 @@ class PartitionHistory {
     friend bool operator==(const State&, const State&) = default;
   };
   /// A replica as it was last seen.
-  struct Copy {
+  struct ObservedReplica {
     State state = {};
     std::int64_t highestStart = 0;
     std::vector<Record> records = {};  ///< from the log start offset on
@@ -61,12 +61,12 @@ class PartitionHistory {
 
   void countCleaning(const State& before, const State& state);
   void report(std::int32_t id, const std::optional<sim::LogHistory::Violation>& violation);
-  void checkGaps(std::int32_t id, const Copy& copy);
-  void read(Copy& copy, const State& state, broker::Partition& replica);
-  void commit(std::int32_t id, Copy& copy);
+  void checkGaps(std::int32_t id, const ObservedReplica& copy);
+  void read(ObservedReplica& copy, const State& state, broker::Partition& replica);
+  void commit(std::int32_t id, ObservedReplica& copy);
   /// Returns the offset up to which the copy matches the committed records.
-  std::int64_t match(Copy& copy) const;
-  void checkTransactions(std::int32_t id, const Copy& copy, broker::log::PartitionLog& log);
+  std::int64_t match(ObservedReplica& copy) const;
+  void checkTransactions(std::int32_t id, const ObservedReplica& copy, broker::log::PartitionLog& log);
   void checkListedEnd(std::int32_t id, const broker::Partition& leader);
 
   Cluster& cluster_;
@@ -78,7 +78,7 @@ class PartitionHistory {
   std::int32_t partitionEpoch_ = -1;  ///< the last epoch written to the trace
   std::int64_t deletedBelow_ = 0;
   bool isCompacted_ = false;  ///< a replica has begun to replace its segments
-  std::map<std::int32_t, Copy> copies_;
+  std::map<std::int32_t, ObservedReplica> copies_;
 };
 
 }  // namespace klamm::cluster_sim

@@ -23,7 +23,7 @@ TEST_F(Reassign, OldReplicasStayUntilTheNewOnesAreInSync) {
   cluster.kill(cluster.controller());
   cluster.network.heal();
   awaitLeader(3);
-  settle();
+  awaitStable();
   EXPECT_EQ(state().replicas, (Ids{3, 2}));
   EXPECT_THAT(logOf(3), ElementsAre("moved"));
   EXPECT_FALSE(hasDirectory(1));
@@ -36,7 +36,7 @@ TEST_F(Reassign, ARemovedReplicaComesBackInANewEpoch) {
   EXPECT_EQ(state().leaderEpoch, 1);
   EXPECT_FALSE(hasDirectory(2));
   EXPECT_EQ(reassign(Ids{2}), ErrorCode::None);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
 }
 
@@ -85,7 +85,7 @@ TEST_F(Reassign, KeepsAnInSyncReplicaWhileATargetReplicaIsDown) {
   reassign(Ids{1, 2});
   EXPECT_EQ(state().isr, (Ids{1, 3}));
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_EQ(state().replicas, (Ids{1, 2}));
 }
 
@@ -148,7 +148,7 @@ TEST_F(TwoDirectories, AStaleReplicaInARecoveredDirectoryIsDiscarded) {
   cluster.kill(2);
   ASSERT_TRUE(cluster.disk(2).exists("/more/orders-0").value());
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_EQ(replica(2).log().directory(), "/data/orders-0");
   EXPECT_FALSE(cluster.disk(2).exists("/more/orders-0").value());
 }

@@ -14,7 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto kFaultDuration = 10s;
-constexpr auto kSettlesWithin = 20s;
+constexpr auto kRecoveryTimeout = 20s;
 /// Throttled replicas need up to a minute to copy the longer logs of a run with transactions.
 constexpr auto kLongerCopy = 60s;
 
@@ -48,7 +48,7 @@ constexpr WorkloadSpec kWorkloads[] = {
 
 [[nodiscard]] Cluster::Options optionsFor(const WorkloadSpec& spec, std::uint64_t seed, sim::Trace::Listener listener) {
   const auto random = seededRandom(~seed);
-  const auto oneOf = [&](const char* one, const char* other) { return random->below(2) == 0 ? one : other; };
+  const auto oneOf = [&](const char* first, const char* second) { return random->below(2) == 0 ? first : second; };
   Cluster::Options options{
       .seed = seed,
       .brokers = 3 + static_cast<std::int32_t>(random->below(2)),
@@ -104,7 +104,7 @@ class Run {
     }
     if (!spec.cleans) return;
     copyTime_ = kLongerCopy;
-    table_.emplace(cluster_, invariants_);
+    compactedTopic_.emplace(cluster_, invariants_);
     faults_.includeCompaction();
   }
 
@@ -124,26 +124,26 @@ class Run {
 
  private:
   bool expect(const char* otherwise, const std::function<bool()>& holds) {
-    if (!cluster_.await(holds, kSettlesWithin)) trace_.reportViolation(otherwise);
+    if (!cluster_.await(holds, kRecoveryTimeout)) trace_.reportViolation(otherwise);
     return trace_.isGood();
   }
 
   bool start() {
-    if (!expect("the cluster does not start", [this] { return invariants_.isSettled(); })) return false;
+    if (!expect("the cluster does not start", [this] { return invariants_.isStable(); })) return false;
     Requests::createTopic(cluster_.node(1)->context(), Workload::kTopic, Workload::kPartitions);
     Requests::Configs configs;
-    if (table_) configs = {{"retention.ms", "1500"}};
+    if (compactedTopic_) configs = {{"retention.ms", "1500"}};
     Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1, configs);
-    if (table_) table_->create();
+    if (compactedTopic_) compactedTopic_->create();
     return expect("the topics are not created", [this] {
-      return cluster_.image()->topics().size() == (table_ ? 3U : 2U) && invariants_.isSettled();
+      return cluster_.image()->topics().size() == (compactedTopic_ ? 3U : 2U) && invariants_.isStable();
     });
   }
 
   void injectFaults() {
     workload_->start();
     requests_.start();
-    if (table_) table_->start();
+    if (compactedTopic_) compactedTopic_->start();
     const TimePoint until = cluster_.scheduler.now() + kFaultDuration;
     while (cluster_.scheduler.now() < until && trace_.isGood()) {
       faults_.step();
@@ -153,13 +153,13 @@ class Run {
 
   void recover() {
     requests_.stop();
-    if (table_) table_->stop();
+    if (compactedTopic_) compactedTopic_->stop();
     faults_.end();
     workload_->finish();
     expect("the clients do not finish after the faults", [this] { return !machine_.hasThreads(); });
-    (void)cluster_.await([this] { return invariants_.isSettled(); }, copyTime_);
-    if (!expect("the cluster does not settle after the faults", [this] { return invariants_.isSettled(); })) return;
-    if (table_) table_->finish();
+    (void)cluster_.await([this] { return invariants_.isStable(); }, copyTime_);
+    if (!expect("the cluster does not settle after the faults", [this] { return invariants_.isStable(); })) return;
+    if (compactedTopic_) compactedTopic_->finish();
     invariants_.checkImages();
     for (const auto& topic : cluster_.image()->topics())
       for (const auto& partition : topic->partitions)
@@ -171,7 +171,7 @@ class Run {
   Invariants invariants_{cluster_};
   ClientMachine machine_{cluster_.scheduler, cluster_.network, *cluster_.random};
   std::unique_ptr<Workload> workload_;
-  std::optional<Table> table_;
+  std::optional<CompactedTopic> compactedTopic_;
   Duration copyTime_ = {};
   bool hasFaults_ = true;
   /// As in Apache Kafka, cancelling a reassignment may leave one complete copy. So such runs lose no disk contents.

@@ -71,7 +71,7 @@ class Schedule : public testing::Test {
                  .hasSecondDirectory = hasSecondDirectory,
                  .config = withShortTimeouts(std::move(settings)),
                  .listener = sim::keepLatest(events)}) {
-    settle();
+    awaitStable();
   }
   ~Schedule() override {
     EXPECT_EQ(cluster.trace.report.violation, "");
@@ -86,8 +86,8 @@ class Schedule : public testing::Test {
   void await(const std::string& what, const std::function<bool()>& holds) {
     if (!cluster.await(holds)) throw std::runtime_error("timed out waiting until " + what);
   }
-  void settle() {
-    await("the cluster settles", [this] { return invariants.isSettled(); });
+  void awaitStable() {
+    await("the cluster settles", [this] { return invariants.isStable(); });
   }
   broker::BrokerContext& controller() {
     await("a controller leads", [this] { return cluster.controller() != 0; });
@@ -116,7 +116,7 @@ class Schedule : public testing::Test {
                               .configs = {{key, value}}});
     controller().controller.createTopics(request, [](const auto&) {});
     cluster.pass(1s);
-    settle();
+    awaitStable();
   }
   broker::Partition& replica(std::int32_t id) { return *cluster.replica(id, kOrders); }
   void produce(std::int32_t id, const std::string& value) {
@@ -131,8 +131,9 @@ class Schedule : public testing::Test {
     return values;
   }
   void holdProposals(bool isResponse) {
-    cluster.network.hold(
-        [isResponse](const auto& one) { return one.api == ApiKey::AlterPartition && one.isResponse == isResponse; });
+    cluster.network.hold([isResponse](const auto& message) {
+      return message.api == ApiKey::AlterPartition && message.isResponse == isResponse;
+    });
   }
   static void setMinInSync(broker::BrokerContext& node, const char* value, std::optional<ErrorCode>& result) {
     node.controller.incrementalAlterConfigs(

@@ -6,26 +6,27 @@ namespace klamm::cluster_sim {
 namespace {
 
 TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
-  const raft::Leadership led = controller().raft.leadership();
-  cluster.network.isolate(led.leaderId);
-  cluster.kill(led.leaderId, true);
-  cluster.start(led.leaderId);
+  const raft::Leadership leadership = controller().raft.leadership();
+  cluster.network.isolate(leadership.leaderId);
+  cluster.kill(leadership.leaderId, true);
+  cluster.start(leadership.leaderId);
   std::optional<raft::VoteResponse> vote;
-  const raft::VoteRequest again{
-      .epoch = led.epoch, .candidate = {.id = led.leaderId == 4 ? 5 : 4}, .end = {1000, led.epoch}};
-  cluster.node(led.leaderId)->context().raft.serve(again, [&](const auto& response) { vote = response; });
+  const raft::VoteRequest again{.epoch = leadership.epoch,
+                                .candidate = {.id = leadership.leaderId == 4 ? 5 : 4},
+                                .end = {1000, leadership.epoch}};
+  cluster.node(leadership.leaderId)->context().raft.serve(again, [&](const auto& response) { vote = response; });
   await("the node responds", [&] { return vote.has_value(); });
   EXPECT_EQ(vote->error, ErrorCode::None);
   EXPECT_FALSE(vote->isGranted);
 }
 
 TEST_F(Schedule, AVoteRequestWithTheLargestEpoch) {
-  const raft::Leadership led = controller().raft.leadership();
+  const raft::Leadership leadership = controller().raft.leadership();
   for (const std::int32_t id : {4, 5, 6})
     cluster.node(id)->context().raft.serve(raft::VoteRequest{.epoch = INT32_MAX, .candidate = {.id = id == 4 ? 5 : 4}},
                                            [](const auto&) {});
   createTopic({1, 2, 3});
-  EXPECT_EQ(controller().raft.leadership(), led);
+  EXPECT_EQ(controller().raft.leadership(), leadership);
 }
 
 /// Only the leader and the voter `forgetful` have the topic. Both are killed.
@@ -79,7 +80,7 @@ TEST_F(Schedule, ABrokerCopiesItsLostMetadataLogAgain) {
   stop(3);
   ASSERT_TRUE(cluster.disk(3).removeAll("/data/__cluster_metadata-0"));
   cluster.start(3);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(3), ElementsAre("kept"));
 }
 
@@ -100,7 +101,7 @@ TEST_F(Schedule, ATopicThatWasRecreatedInABrokersAbsenceNeverGoesOffline) {
   cluster.pass(1s);
   events.clear();
   cluster.start(3);
-  settle();
+  awaitStable();
   EXPECT_THAT(events, testing::Not(testing::Contains(testing::HasSubstr("is offline"))));
   EXPECT_THAT(events, testing::Contains(testing::HasSubstr("belongs to topic id")));
   EXPECT_THAT(logOf(3), ElementsAre());
@@ -122,7 +123,7 @@ TEST_F(Schedule, TruncationWhenEachReplicaHasItsOwnEpoch) {
   awaitLeader(1);
   produce(1, "last");
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("both", "only 1", "last"));
 }
 
@@ -136,7 +137,7 @@ TEST_F(Schedule, LateFetchResponseFromADeposedLeader) {
   cluster.pass(20ms);
   EXPECT_THAT(logOf(2), ElementsAre());
   EXPECT_THAT(logOf(3), ElementsAre());
-  settle();
+  awaitStable();
   EXPECT_THAT(acknowledged, ElementsAre());
 }
 
@@ -157,7 +158,7 @@ TEST_F(Schedule, HighWatermarkAfterAnElection) {
   cluster.network.heal();
   produce(2, "second");
   cluster.start(1);
-  settle();
+  awaitStable();
   EXPECT_EQ(end().value().offset, 2);
   EXPECT_THAT(logOf(1), ElementsAre("first", "second"));
 }
@@ -169,7 +170,7 @@ TEST_F(Schedule, UnconfirmedIsrOfALeaderThatIsCutOff) {
   awaitLeader(2);
   EXPECT_EQ(replica(1).inSync().proposal().value().size(), 1U);
   cluster.network.heal();
-  settle();
+  awaitStable();
   EXPECT_THAT(acknowledged, ElementsAre());
 }
 
@@ -189,7 +190,7 @@ TEST_F(Schedule, LostAlterPartitionResponseAndControllerFailover) {
   EXPECT_THAT(acknowledged, ElementsAre())
       << "nothing should be acknowledged while the controller could elect broker 2";
   cluster.network.heal();
-  settle();
+  awaitStable();
   cluster.pass(1s);
   EXPECT_THAT(acknowledged, ElementsAre("waits"));
   EXPECT_EQ(state().partitionEpoch, epoch) << "the repeated proposal should change nothing";
@@ -225,20 +226,20 @@ TEST_F(Schedule, EligibleLeaderIsAwaitedWhenTheLastLeaderLosesPower) {
   EXPECT_EQ(state().leader, -1);
   EXPECT_EQ(state().eligibleLeaderReplicas, Ids{2});
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_EQ(state().leader, 2);
   EXPECT_THAT(logOf(1), ElementsAre("kept"));
 }
 
 TEST_F(Schedule, PreVoteOfAVoterThatWasCutOffForAMinute) {
-  const raft::Leadership led = controller().raft.leadership();
-  const std::int32_t away = led.leaderId == 4 ? 5 : 4;
+  const raft::Leadership leadership = controller().raft.leadership();
+  const std::int32_t away = leadership.leaderId == 4 ? 5 : 4;
   cluster.network.isolate(away);
   cluster.pass(1min);
   cluster.network.heal();
   cluster.pass(5s);
-  EXPECT_EQ(controller().raft.leadership(), led);
-  EXPECT_EQ(cluster.node(away)->leadership(), led);
+  EXPECT_EQ(controller().raft.leadership(), leadership);
+  EXPECT_EQ(cluster.node(away)->leadership(), leadership);
 }
 
 TEST_F(Schedule, ControllerFailoverWithAnUncommittedProducerIdBlock) {
@@ -266,7 +267,7 @@ TEST_F(Schedule, AKilledLeaderIsReplacedImmediatelyAndWinsAPreferredElectionAfte
   EXPECT_TRUE(cluster.await([&] { return replica(2).isLeader(); }, 500ms));
   EXPECT_EQ(elect(false), ErrorCode::PreferredLeaderNotAvailable);
   cluster.start(1);
-  settle();
+  awaitStable();
   EXPECT_EQ(elect(false), ErrorCode::None);
   EXPECT_EQ(state().leader, 1);
   EXPECT_EQ(elect(false), ErrorCode::ElectionNotNeeded);
@@ -321,7 +322,7 @@ TEST_P(ScheduleWithLostFiles, TheReplicaIsCopiedAgainBeforeItLeads) {
   cluster.pass(2s);
   EXPECT_EQ(state().leader, -1);
   cluster.start(1);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
 }
 
@@ -333,7 +334,7 @@ TEST_P(ScheduleWithLostFiles, TheReplicaIsCopiedAgainIfItReturnsWhileAnotherBrok
   ASSERT_TRUE(GetParam().ends_with(".log") ? cluster.disk(2).remove(GetParam())
                                            : cluster.disk(2).removeAll(GetParam()));
   cluster.start(2);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
 }
 
@@ -359,7 +360,7 @@ TEST_P(ScheduleWithLostSegment, TheReplicaRefetchesTheSegmentBeforeJoiningTheIsr
   for (const bool losesPower : {true, false}) {
     cluster.kill(2, losesPower);
     cluster.start(2);
-    settle();
+    awaitStable();
   }
   EXPECT_THAT(logOf(2), ElementsAre("one", "two", "three"));
 }
@@ -378,7 +379,7 @@ TEST_F(Schedule, ALostFirstSegmentIsRememberedWhileThePartitionHasNoLeader) {
   stop(2);
   cluster.start(2);
   cluster.start(1);
-  settle();
+  awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("one", "two"));
 }
 
@@ -400,7 +401,7 @@ TEST_F(Schedule, AnElectionThatNamesAPartitionTwiceSucceedsTwice) {
   createTopic({1, 2});
   stop(1);
   cluster.start(1);
-  settle();
+  awaitStable();
   std::vector<ErrorCode> errors;
   controller().controller.electLeaders({0, {{{"orders", {0, 0}}}}}, [&](const auto& response) {
     for (const auto& result : response.replicaElectionResults.at(0).partitionResult) errors.push_back(result.errorCode);

@@ -120,8 +120,8 @@ class ShareSchedule : public Schedule {
   /// Holds the messages of one kind between brokers, and waits for the first.
   void awaitHeld(ApiKey api, bool isResponse) {
     const auto isHeld = std::make_shared<bool>(false);
-    cluster.network.hold([=](const Network::Message& one) {
-      const bool matches = one.api == api && one.isResponse == isResponse;
+    cluster.network.hold([=](const Network::Message& message) {
+      const bool matches = message.api == api && message.isResponse == isResponse;
       *isHeld |= matches;
       return matches;
     });
@@ -143,7 +143,7 @@ class HalfInitialized : public ShareSchedule, public testing::WithParamInterface
     cluster.network.reset(3 - victim);
     cluster.network.heal();
     cluster.start(victim);
-    settle();
+    awaitStable();
   }
   /// Leaves the group empty, and the old state in the leader's memory.
   void acceptAllAndLeave() {
@@ -355,7 +355,7 @@ TEST_F(ShareSchedule, SessionsOfOneFetchDoNotAllStartAtTheSamePartition) {
   growth.topics[0].assignments = {{{.brokerIds = {3, 2}}}};
   controller().controller.createPartitions(growth, [](const auto&) {});
   await("the partition exists", [&] { return cluster.replica(3, {"orders", 1}) != nullptr; });
-  settle();
+  awaitStable();
   cluster.produce(3, {"orders", 1}, "d", [](const auto&) {});
   const protocol::AlterShareGroupOffsetsRequest reset{kGroup, {{"orders", {{0, 0}, {1, 0}}}}};
   std::set<std::int32_t> served;
@@ -392,7 +392,7 @@ class WriteInFlight : public ShareSchedule {
     cluster.network.heal();
     EXPECT_NE(result(), ErrorCode::None);
     for (const std::int32_t id : {1, 2}) cluster.start(id);
-    settle();
+    awaitStable();
     EXPECT_EQ(fetchUpTo(second, 2), released);
     for (const std::int64_t offset : released)
       EXPECT_EQ(startAcknowledging(second, offset, {kAccept})(), ErrorCode::None);

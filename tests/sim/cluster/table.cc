@@ -8,21 +8,21 @@ namespace klamm::cluster_sim {
 
 using broker::log::PartitionLog;
 
-void Table::create() {
+void CompactedTopic::create() {
   // The smallest segment.bytes is 1 MiB, so only a small index keeps the cleaner from merging all segments into one.
   Requests::Configs configs{{"cleanup.policy", "compact"}};
   if (cluster_.onceIn(4)) configs = {{"cleanup.policy", "compact,delete"}, {"retention.ms", "3000"}};
   configs.push_back({"index.interval.bytes", "150"});
   if (cluster_.onceIn(2)) configs.push_back({"segment.index.bytes", "120"});
-  Requests::createTopic(cluster_.node(1)->context(), sim::TableWriter::kTopic, 1, configs);
+  Requests::createTopic(cluster_.node(1)->context(), sim::CompactedTopicWriter::kTopic, 1, configs);
 }
 
-void Table::start() {
+void CompactedTopic::start() {
   write([this](PartitionLog& log, std::int64_t now) { return writer_.next(log, *cluster_.random, now); });
   next_ = cluster_.scheduler.schedule(cluster_.scheduler.now() + Millis(cluster_.below(150)), [this] { start(); });
 }
 
-void Table::write(const std::function<sim::TableWriter::Write(PartitionLog&, std::int64_t)>& make) {
+void CompactedTopic::write(const std::function<sim::CompactedTopicWriter::Write(PartitionLog&, std::int64_t)>& make) {
   for (std::int32_t id = 1; id <= cluster_.brokers(); ++id) {
     if (!cluster_.serves(id)) continue;
     broker::BrokerContext& broker = cluster_.node(id)->context();
@@ -35,7 +35,7 @@ void Table::write(const std::function<sim::TableWriter::Write(PartitionLog&, std
   }
 }
 
-void Table::expectOnAll(const char* invariant, const std::function<bool(broker::Partition&)>& holds) {
+void CompactedTopic::expectOnAll(const char* invariant, const std::function<bool(broker::Partition&)>& holds) {
   const auto holdsOnAll = [&] {
     cluster_.pass(Millis(100));
     const auto& replicas = cluster_.image()->partition(kTable.topic, 0)->replicas;
@@ -47,19 +47,21 @@ void Table::expectOnAll(const char* invariant, const std::function<bool(broker::
   if (!cluster_.await(holdsOnAll, std::chrono::seconds(30))) cluster_.trace.reportViolation(invariant);
 }
 
-void Table::finish() {
+void CompactedTopic::finish() {
   const sim::LogHistory& history = invariants_.history(kTable).committed();
   start();
   expectOnAll("expired tombstones are not removed", [end = history.end()](broker::Partition& replica) {
     const std::vector<Record> records = Cluster::read(replica, replica.logStartOffset());
-    return replica.log().firstDirtyOffset() > end && std::none_of(records.begin(), records.end(), [end](auto& one) {
-             return one.isTombstone && one.offset < end;
+    return replica.log().firstDirtyOffset() > end && std::none_of(records.begin(), records.end(), [end](auto& record) {
+             return record.isTombstone && record.offset < end;
            });
   });
   stop();
   expectOnAll("the last stable offset does not advance", [&](broker::Partition& replica) {
     for (const auto& [id, offsets] : history.openTransactions())
-      write([id = id](PartitionLog&, std::int64_t now) { return sim::TableWriter::endTransaction(id, false, now); });
+      write([id = id](PartitionLog&, std::int64_t now) {
+        return sim::CompactedTopicWriter::endTransaction(id, false, now);
+      });
     return replica.log().lastStableOffset() == replica.logEndOffset() && replica.logEndOffset() == history.end();
   });
 }

@@ -21,8 +21,8 @@ void TransactionLedger::onRead(std::int64_t offset, const std::string& value) {
 }
 
 std::int64_t TransactionLedger::committedOffset(std::int32_t writer) const {
-  const auto latest = std::find_if(entries_.rbegin(), entries_.rend(), [writer](const Entry& one) {
-    return one.writer == writer && one.hasOffset && (one.isVisible || one.outcome == Outcome::Committed);
+  const auto latest = std::find_if(entries_.rbegin(), entries_.rend(), [writer](const Entry& entry) {
+    return entry.writer == writer && entry.hasOffset && (entry.isVisible || entry.outcome == Outcome::Committed);
   });
   return entries_.rend() - latest - 1;
 }

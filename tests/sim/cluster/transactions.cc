@@ -240,7 +240,7 @@ void Transactions::start() {
   node.topicCreator.create({kOffsets.topic, kTransactionLog.topic}, {});
   const auto isReady = [&] {
     return node.image->featureLevel(kTransactionVersion) == version && node.image->topic(kOffsets.topic) != nullptr &&
-           node.image->topic(kTransactionLog.topic) != nullptr && invariants_.isSettled();
+           node.image->topic(kTransactionLog.topic) != nullptr && invariants_.isStable();
   };
   if (!cluster_.await(isReady)) {
     cluster_.trace.reportViolation("the cluster is not ready for transactions");

@@ -139,7 +139,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     return send(groupCoordinator, request, 7)().topics.at(0).partitions.at(0);
   }
   void hold(ApiKey api, bool isResponse) {
-    cluster.network.hold([=](const auto& one) { return one.api == api && one.isResponse == isResponse; });
+    cluster.network.hold([=](const auto& message) { return message.api == api && message.isResponse == isResponse; });
   }
   void heal() {
     cluster.network.heal();
@@ -236,7 +236,7 @@ TEST_P(TransactionSchedule, MarkersAreSentOnlyAfterTheDecisionIsReplicated) {
 
 TEST_P(TransactionSchedule, ALateMarkerOfADeposedCoordinatorDoesNotEndTheNextTransaction) {
   write();
-  cluster.network.hold([](const auto& one) { return one.api == ApiKey::WriteTxnMarkers && one.from == 1; });
+  cluster.network.hold([](const auto& message) { return message.api == ApiKey::WriteTxnMarkers && message.from == 1; });
   ASSERT_EQ(end(true), ErrorCode::None);
   replace(coordinator);
   write();

@@ -36,7 +36,7 @@ bool Workload::prepareShareGroup(const std::string& group, const GroupSettings& 
       node.topicCreator.create({kOffsets.topic, kShareState.topic}, {});
   });
   const bool isReady =
-      cluster_.await([&] { return node.image->topic(kShareState.topic) != nullptr && invariants_.isSettled(); });
+      cluster_.await([&] { return node.image->topic(kShareState.topic) != nullptr && invariants_.isStable(); });
   if (!isReady) cluster_.trace.reportViolation("the cluster is not ready for share groups");
   return isReady;
 }

@@ -18,7 +18,7 @@ constexpr Millis kStep{1000 / kStepsPerSecond};
 // ---- life -----------------------------------------------------------------------------------------------------------
 
 void LinkConnection::connect(TimePoint deadline) {
-  std::erase_if(link_.connections_, [](const auto& one) { return one.expired(); });
+  std::erase_if(link_.connections_, [](const auto& connection) { return connection.expired(); });
   link_.connections_.push_back(self());
   scheduler_.at(deadline, [self = self()] {
     if (!self->open_) self->refused(ErrorCode::RequestTimedOut, "no response in time");
@@ -52,7 +52,7 @@ void LinkConnection::refused(ErrorCode code, const std::string& why) {
 }
 
 void LinkConnection::close(Error reason) {
-  const Memory::Safe safe;
+  const Memory::NoFailureScope noFailures;
   MemoryConnection::close(std::move(reason));
 }
 
@@ -66,13 +66,13 @@ void LinkConnection::reset(const std::string& why) {
 TimePoint LinkConnection::arrival(TimePoint& last) { return last = std::max(last, scheduler_.now() + link_.delay()); }
 
 void LinkConnection::carry(BufferChain frame) {
-  const Memory::Safe safe;
+  const Memory::NoFailureScope noFailures;
   queued_.push_back(test::joined(frame).slice(kLengthBytes));
   if (queued_.size() == 1) write();
 }
 
 void LinkConnection::write() {
-  const Memory::Safe safe;
+  const Memory::NoFailureScope noFailures;
   for (; !queued_.empty() && unreadBytes_ < sendBuffer_; queued_.pop_front()) {
     const Buffer& frame = queued_.front();
     lastActive_ = scheduler_.now();

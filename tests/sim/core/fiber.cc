@@ -24,7 +24,7 @@ constexpr std::size_t kStackSize = std::size_t{512} * 1024;
 constexpr std::size_t kGuard = 4096;
 
 /// Notifies AddressSanitizer of stack switches. Threading: one thread.
-struct Switch {
+struct FiberSwitch {
 #ifdef KLAMM_ADDRESS_SANITIZER
   static void leave(void** own, const void* to, std::size_t size) { __sanitizer_start_switch_fiber(own, to, size); }
   static void arrive(void* own, const void** from, std::size_t* size) {
@@ -70,7 +70,7 @@ Fiber::~Fiber() { freeStacks.push_back(stack_); }
 
 void Fiber::enter(unsigned int high, unsigned int low) {
   auto* self = reinterpret_cast<Fiber*>((static_cast<std::uintptr_t>(high) << 32) | low);
-  Switch::arrive(nullptr, &self->callerStack_, &self->callerSize_);
+  FiberSwitch::arrive(nullptr, &self->callerStack_, &self->callerSize_);
   self->run_();
   self->run_ = nullptr;
   self->ended_ = true;
@@ -90,20 +90,20 @@ void Fiber::begin() {
 void Fiber::resume() {
   swapExceptions();
   if (_setjmp(caller_) == 0) {
-    Switch::leave(&callerFrames_, stack_, kStackSize);
+    FiberSwitch::leave(&callerFrames_, stack_, kStackSize);
     if (begun_) _longjmp(here_, 1);
     begin();
   }
-  Switch::arrive(callerFrames_, nullptr, nullptr);
+  FiberSwitch::arrive(callerFrames_, nullptr, nullptr);
   swapExceptions();
 }
 
 void Fiber::suspend() {
   if (_setjmp(here_) == 0) {
-    Switch::leave(ended_ ? nullptr : &frames_, callerStack_, callerSize_);
+    FiberSwitch::leave(ended_ ? nullptr : &frames_, callerStack_, callerSize_);
     _longjmp(caller_, 1);
   }
-  Switch::arrive(frames_, &callerStack_, &callerSize_);
+  FiberSwitch::arrive(frames_, &callerStack_, &callerSize_);
 }
 
 }  // namespace klamm::sim

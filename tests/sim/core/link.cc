@@ -59,14 +59,14 @@ void Link::failHandshakes(ErrorCode code) {
 
 void Link::resetAll(const std::string& why) {
   logEvent("resets its connections");
-  for (const auto& one : std::exchange(connections_, {})) {
-    if (const auto connection = one.lock()) connection->reset(why);
+  for (const auto& weak : std::exchange(connections_, {})) {
+    if (const auto connection = weak.lock()) connection->reset(why);
   }
 }
 
 void Link::forgetAll() {
-  for (const auto& one : std::exchange(connections_, {})) {
-    if (const auto connection = one.lock()) connection->forget();
+  for (const auto& weak : std::exchange(connections_, {})) {
+    if (const auto connection = weak.lock()) connection->forget();
   }
 }
 

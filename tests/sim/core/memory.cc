@@ -23,7 +23,7 @@ class SmallBlocks {
   void* take(std::size_t bytes) noexcept {
     const std::size_t size = (bytes - 1) / kStep;
     if (size >= kSizes) return nullptr;
-    if (Free* first = free_[size]) return std::exchange(free_[size], first->next);
+    if (FreeBlock* first = free_[size]) return std::exchange(free_[size], first->next);
     const std::size_t end = used_[size] + (size + 1) * kStep;
     return end > kRegion ? nullptr : &regions_[size][std::exchange(used_[size], end)];
   }
@@ -31,7 +31,7 @@ class SmallBlocks {
   bool giveBack(void* block) noexcept {
     const auto size = (reinterpret_cast<std::uintptr_t>(block) - reinterpret_cast<std::uintptr_t>(regions_)) / kRegion;
     if (size >= kSizes) return false;
-    free_[size] = ::new (block) Free{free_[size]};
+    free_[size] = ::new (block) FreeBlock{free_[size]};
     return true;
   }
 
@@ -39,10 +39,10 @@ class SmallBlocks {
   static constexpr std::size_t kStep = alignof(std::max_align_t);
   static constexpr std::size_t kSizes = 64;
   static constexpr std::size_t kRegion = std::size_t{2} << 20;
-  struct Free {
-    Free* next;
+  struct FreeBlock {
+    FreeBlock* next;
   };
-  Free* free_[kSizes];
+  FreeBlock* free_[kSizes];
   std::size_t used_[kSizes];
   alignas(kStep) std::byte regions_[kSizes][kRegion];
 };

@@ -10,7 +10,7 @@ class Memory {
  public:
   /// Lets `others` allocations succeed, then makes the next one throw std::bad_alloc.
   static void failAfter(std::uint32_t others) noexcept;
-  static void calm() noexcept { isArmed_ = false; }
+  static void disarm() noexcept { isArmed_ = false; }
   [[nodiscard]] static bool isArmed() noexcept { return isArmed_; }
   /// Returns true once, for the allocation that should fail.
   [[nodiscard]] static bool fails() noexcept {
@@ -22,12 +22,12 @@ class Memory {
 
   /// Disables failures in its scope, to protect the allocations of the simulation and of other threads. Threading: made
   /// and destroyed by one thread.
-  class Safe {
+  class NoFailureScope {
    public:
-    Safe() noexcept : before_(isArmed_) { isArmed_ = false; }
-    ~Safe() { isArmed_ = before_; }
-    Safe(const Safe&) = delete;
-    Safe& operator=(const Safe&) = delete;
+    NoFailureScope() noexcept : before_(isArmed_) { isArmed_ = false; }
+    ~NoFailureScope() { isArmed_ = before_; }
+    NoFailureScope(const NoFailureScope&) = delete;
+    NoFailureScope& operator=(const NoFailureScope&) = delete;
 
    private:
     const bool before_;

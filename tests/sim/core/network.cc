@@ -10,10 +10,10 @@
 namespace klamm::sim {
 
 /// One end of a connection to a node. An empty frame in its inbox means that the peer has closed.
-class Network::End final : public test::MemoryConnection {
+class Network::ConnectionEnd final : public test::MemoryConnection {
  public:
-  End(Network& network, std::int32_t at, std::int32_t peerNode, const net::Endpoint& server, net::Loop& loop,
-      std::shared_ptr<Process> process)
+  ConnectionEnd(Network& network, std::int32_t at, std::int32_t peerNode, const net::Endpoint& server, net::Loop& loop,
+                std::shared_ptr<Process> process)
       : MemoryConnection(loop, server, network.scheduler_.now()),
         node(at),
         other(peerNode),
@@ -54,7 +54,7 @@ class Network::End final : public test::MemoryConnection {
   const std::int32_t node;
   const std::int32_t other;
   bool isClient = false;
-  std::weak_ptr<End> peer;
+  std::weak_ptr<ConnectionEnd> peer;
 
  private:
   struct Frame {
@@ -116,8 +116,8 @@ class Network::NodeTransport final : public net::Transport {
       : network_(network), node_(node), loop_(loop), process_(std::move(process)) {}
   /// The loop never runs again, so the connections must not post to it.
   ~NodeTransport() override {
-    for (const auto& one : linked_) {
-      if (const auto connection = one.lock()) connection->handler.reset();
+    for (const auto& weak : linked_) {
+      if (const auto connection = weak.lock()) connection->handler.reset();
     }
   }
 
@@ -125,7 +125,7 @@ class Network::NodeTransport final : public net::Transport {
   std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions& options,
                                            TimePoint deadline,
                                            std::shared_ptr<net::ConnectionHandler> handler) override {
-    const Memory::Safe safe;
+    const Memory::NoFailureScope noFailures;
     if (const auto link = network_.links_.find(to.toString()); link != network_.links_.end()) {
       const auto connection = std::make_shared<LinkConnection>(loop_, link->second, to, options.socket.sendBuffer);
       connection->handler = std::move(handler);
@@ -134,7 +134,7 @@ class Network::NodeTransport final : public net::Transport {
       return connection;
     }
     const std::int32_t owner = network_.owners_.try_emplace(to.port, to.port / 10).first->second;
-    const auto end = std::make_shared<End>(network_, node_, owner, to, loop_, process_);
+    const auto end = std::make_shared<ConnectionEnd>(network_, node_, owner, to, loop_, process_);
     end->isClient = true;
     end->handler = std::move(handler);
     std::erase_if(network_.ends_, [](const auto& old) { return old->isClosed() && !old->handler; });
@@ -146,13 +146,13 @@ class Network::NodeTransport final : public net::Transport {
                                                 net::AcceptHandler accept) override {
     network_.owners_[at.port] = node_;
     if (accept) network_.ports_[at.port] = {std::move(accept), &loop_, process_};
-    return std::make_unique<Listening>(network_, at);
+    return std::make_unique<PortListener>(network_, at);
   }
 
  private:
-  struct Listening final : net::Listener {
-    Listening(Network& owner, net::Endpoint at) : network(owner), address(std::move(at)) {}
-    ~Listening() override { network.ports_.erase(address.port); }
+  struct PortListener final : net::Listener {
+    PortListener(Network& owner, net::Endpoint at) : network(owner), address(std::move(at)) {}
+    ~PortListener() override { network.ports_.erase(address.port); }
     [[nodiscard]] const net::Endpoint& local() const override { return address; }
     Network& network;
     net::Endpoint address;
@@ -173,7 +173,7 @@ Link& Network::addServer(const net::Endpoint& at, Server& server) {
   return links_.try_emplace(at.toString(), scheduler_, random_, at.toString(), server).first->second;
 }
 
-void Network::establish(const std::shared_ptr<End>& client, TimePoint deadline) {
+void Network::establish(const std::shared_ptr<ConnectionEnd>& client, TimePoint deadline) {
   if (client->isClosed()) return;
   if (scheduler_.now() >= deadline) {
     client->close(Error(ErrorCode::RequestTimedOut, "no connection in time"));
@@ -188,8 +188,8 @@ void Network::establish(const std::shared_ptr<End>& client, TimePoint deadline) 
     client->close(Error(ErrorCode::NetworkException, "Connection refused"));
     return;
   }
-  const auto server = std::make_shared<End>(*this, client->other, client->node, client->remote(), *port->second.loop,
-                                            port->second.process);
+  const auto server = std::make_shared<ConnectionEnd>(*this, client->other, client->node, client->remote(),
+                                                      *port->second.loop, port->second.process);
   server->peer = client;
   client->peer = server;
   ends_.push_back(server);

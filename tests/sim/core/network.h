@@ -67,7 +67,7 @@ class Network {
   std::function<void(const Exchange&)> onResponse;  ///< may be null
 
  private:
-  class End;
+  class ConnectionEnd;
   class NodeTransport;
   struct Port {
     net::AcceptHandler accept;
@@ -76,14 +76,14 @@ class Network {
   };
   [[nodiscard]] bool isCut(std::int32_t from, std::int32_t to) const;
   [[nodiscard]] TimePoint arrival();
-  void establish(const std::shared_ptr<End>& client, TimePoint deadline);
+  void establish(const std::shared_ptr<ConnectionEnd>& client, TimePoint deadline);
 
   Scheduler& scheduler_;
   Random& random_;
   std::map<std::string, Link> links_;  ///< by address
   std::map<std::uint16_t, Port> ports_;
   std::map<std::uint16_t, std::int32_t> owners_;
-  std::vector<std::shared_ptr<End>> ends_;
+  std::vector<std::shared_ptr<ConnectionEnd>> ends_;
   std::set<std::pair<std::int32_t, std::int32_t>> cuts_;
   Filter holds_;
   Duration longestDelay_ = Millis(1);

@@ -49,8 +49,8 @@ std::string differenceOfRuns(const Simulate& run, std::uint64_t seed, std::uint6
   fingerprint = record(first);
   const bool isAlike = record(second) == fingerprint;
   if (first == second) return isAlike ? "" : "two runs differ: bytes or the order of threads";
-  const auto [one, other] = std::mismatch(first.begin(), first.end(), second.begin(), second.end());
-  return fmt::format("two runs differ: event {}: {} | {}", one - first.begin(), *one, *other);
+  const auto [inFirst, inSecond] = std::mismatch(first.begin(), first.end(), second.begin(), second.end());
+  return fmt::format("two runs differ: event {}: {} | {}", inFirst - first.begin(), *inFirst, *inSecond);
 }
 
 }  // namespace
@@ -97,7 +97,7 @@ Runner::Summary Runner::runSeeds() const {
 }
 
 int Runner::checkDeterminism(const std::function<void(std::uint64_t seed, std::uint64_t)>& onRun) const {
-  const Shared<std::uint64_t> fingerprint;
+  const SharedMemory<std::uint64_t> fingerprint;
   const Simulate run = runDrawn(workloads);
   int different = 0;
   for (std::uint64_t seed = seeds.first; seed < seeds.first + seeds.runs; ++seed) {

@@ -25,12 +25,12 @@ void limitTime();
 
 /// A value that this process shares with the processes that it forks later. Threading: as T.
 template <class T>
-class Shared {
+class SharedMemory {
  public:
-  Shared() : value_(::new (mapShared(sizeof(T))) T{}) {}
-  ~Shared() { ::munmap(value_, sizeof(T)); }
-  Shared(const Shared&) = delete;
-  Shared& operator=(const Shared&) = delete;
+  SharedMemory() : value_(::new (mapShared(sizeof(T))) T{}) {}
+  ~SharedMemory() { ::munmap(value_, sizeof(T)); }
+  SharedMemory(const SharedMemory&) = delete;
+  SharedMemory& operator=(const SharedMemory&) = delete;
   [[nodiscard]] T& operator*() const noexcept { return *value_; }
   [[nodiscard]] T* operator->() const noexcept { return value_; }
 

@@ -21,8 +21,8 @@ void Threads::join(ThreadId id) {
 }
 
 bool Threads::wait(const void* place, TimePoint deadline) noexcept {
-  constexpr Millis kLockRetry{1};  // the longest time before the library retries a contended lock
-  const Memory::Safe safe;         // a planned failure must not hit another thread
+  constexpr Millis kLockRetry{1};           // the longest time before the library retries a contended lock
+  const Memory::NoFailureScope noFailures;  // a planned failure must not hit another thread
   Thread& self = *running_;
   self.place = place;
   self.deadline = deadline;
@@ -35,7 +35,7 @@ bool Threads::wait(const void* place, TimePoint deadline) noexcept {
 }
 
 void Threads::wake(const void* place) noexcept {
-  const Memory::Safe safe;
+  const Memory::NoFailureScope noFailures;
   for (const auto& thread : threads_) {
     if (!thread->waits || thread->place != place) continue;
     thread->waits = false;
@@ -56,7 +56,7 @@ void Threads::resume(Thread& thread) {
   thread.fiber->resume();
   running_ = nullptr;
   if (!thread.fiber->hasEnded()) return;
-  std::erase_if(threads_, [&thread](const auto& one) { return one.get() == &thread; });
+  std::erase_if(threads_, [&thread](const auto& candidate) { return candidate.get() == &thread; });
   wake(&threads_);
 }
 

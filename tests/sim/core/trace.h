@@ -65,7 +65,7 @@ class Trace {
   template <class... Args>
   void logEvent(fmt::format_string<Args...> format, Args&&... args) {
     if (!listener_ || !isGood()) return;
-    const Memory::Safe safe;
+    const Memory::NoFailureScope noFailures;
     listener_(clock_.coarseNow() - start_, fmt::format(format, std::forward<Args>(args)...));
   }
   /// Keeps only the first violation.

@@ -19,7 +19,7 @@ constexpr std::chrono::seconds kProgressInterval{5};
 constexpr int kLookEveryMillis = 50;
 
 /// State shared by all processes.
-struct Board {
+struct SearchState {
   Totals totals;
   std::atomic<std::uint64_t> next = 0;                     ///< the next seed to run
   std::atomic<std::uint64_t> current[kMaxProcesses] = {};  ///< seed of each process; 0: none
@@ -31,16 +31,16 @@ struct Failure {
   char violation[200];
 };
 
-void work(Board& board, const Simulate& run, std::size_t self, std::uint64_t end, int pipe) {
+void work(SearchState& state, const Simulate& run, std::size_t self, std::uint64_t end, int pipe) {
   for (;;) {
-    const std::uint64_t seed = board.next++;
+    const std::uint64_t seed = state.next++;
     if (seed >= end) return;
-    board.current[self] = seed;
+    state.current[self] = seed;
     limitTime();
     const Report report = run(seed, {});
-    board.current[self] = 0;
-    ++board.totals.runs;
-    for (std::size_t i = 0; i < kCounts; ++i) board.totals.counts[i] += report.counts[i];
+    state.current[self] = 0;
+    ++state.totals.runs;
+    for (std::size_t i = 0; i < kCounts; ++i) state.totals.counts[i] += report.counts[i];
     if (report.isGood()) continue;
     Failure failure{.seed = seed, .violation = {}};
     report.violation.copy(failure.violation, sizeof(failure.violation) - 1);
@@ -53,7 +53,7 @@ class Workers {
  public:
   explicit Workers(const Search& search) : search_(search), end_(search.first + search.seeds) {
     if (::pipe(pipe_) != 0) throw std::system_error(errno, std::generic_category(), "pipe");
-    board_->next = search.first;
+    state_->next = search.first;
     processes_.resize(std::min<std::size_t>(search.processes, kMaxProcesses));
     for (std::size_t i = 0; i < processes_.size(); ++i) start(i);
   }
@@ -73,19 +73,19 @@ class Workers {
       readFailures(kLookEveryMillis);
       reap();
       const auto now = std::chrono::steady_clock::now();
-      if (now - begun > search_.atMost) board_->next = end_;
+      if (now - begun > search_.atMost) state_->next = end_;
       if (now - lastReport < kProgressInterval) continue;
       lastReport = now;
-      if (search_.onProgress) search_.onProgress(board_->totals);
+      if (search_.onProgress) search_.onProgress(state_->totals);
     }
     readFailures(0);
-    if (search_.onProgress) search_.onProgress(board_->totals);
-    return search_.first + board_->totals.runs;
+    if (search_.onProgress) search_.onProgress(state_->totals);
+    return search_.first + state_->totals.runs;
   }
 
  private:
   void start(std::size_t at) {
-    processes_[at] = forkProcess([&] { work(*board_, search_.run, at, end_, pipe_[1]); });
+    processes_[at] = forkProcess([&] { work(*state_, search_.run, at, end_, pipe_[1]); });
     ++alive_;
   }
   void readFailures(int millis) {
@@ -103,9 +103,9 @@ class Workers {
       if (processes_[i] == 0 || ::waitpid(processes_[i], &status, WNOHANG) == 0) continue;
       processes_[i] = 0;
       --alive_;
-      const std::uint64_t seed = board_->current[i].exchange(0);
+      const std::uint64_t seed = state_->current[i].exchange(0);
       if (seed == 0) continue;
-      ++board_->totals.runs;
+      ++state_->totals.runs;
       goesOn_ = goesOn_ && search_.onFailure(seed, violationOfStatus(status));
       if (goesOn_) start(i);
     }
@@ -113,7 +113,7 @@ class Workers {
 
   const Search& search_;
   const std::uint64_t end_;
-  Shared<Board> board_;
+  SharedMemory<SearchState> state_;
   int pipe_[2] = {};
   std::vector<pid_t> processes_;
   std::size_t alive_ = 0;

@@ -80,7 +80,7 @@ void World::mayYield() noexcept {
 }
 
 void World::giveWay() noexcept {
-  const Memory::Safe safe;
+  const Memory::NoFailureScope noFailures;
   ready_.push_back(running_);
   running_->fiber->suspend();
 }
@@ -116,19 +116,19 @@ bool World::jump() {
   return true;
 }
 
-World::End World::run(Duration atMost) {
+World::StopReason World::run(Duration atMost) {
   const TimePoint limit = now() + atMost;
   while (hasThreads() && trace().isGood()) {
-    if (++turns_ > kMaxTurns || ++allTurns_ > kMaxTotalTurns) return End::TooBusy;
-    if (now() > limit) return End::TooLate;
+    if (++turns_ > kMaxTurns || ++allTurns_ > kMaxTotalTurns) return StopReason::TooBusy;
+    if (now() > limit) return StopReason::TooLate;
     while (nextEvent() <= now() && trace().isGood()) runNextEvent();
     wakeLate();
     if (!ready_.empty())
       runOne();
     else if (!jump())
-      return End::Stuck;
+      return StopReason::Stuck;
   }
-  return End::AllDone;
+  return StopReason::AllDone;
 }
 
 }  // namespace klamm::sim

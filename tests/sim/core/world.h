@@ -52,9 +52,9 @@ class World final : public Scheduler, public Threads, public net::SimulatedNetwo
   /// Yields to other threads at one in `locks` lock acquisitions. 0 means never.
   void yieldOnceIn(std::uint32_t locks) noexcept { yieldOnceIn_ = locks; }
 
-  enum class End : std::uint8_t { AllDone, Stuck, TooLate, TooBusy };
+  enum class StopReason : std::uint8_t { AllDone, Stuck, TooLate, TooBusy };
   /// Runs until all threads have ended or an invariant is violated. Returns Stuck if they all wait forever.
-  [[nodiscard]] End run(Duration atMost);
+  [[nodiscard]] StopReason run(Duration atMost);
 
  private:
   void planTurn(Thread& thread) override;

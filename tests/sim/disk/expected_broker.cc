@@ -27,7 +27,7 @@ void ExpectedBroker::powerLost(const std::map<std::string, std::int64_t>& recove
 
 std::optional<std::string> ExpectedBroker::compareTopics(const broker::image::ClusterImage& image) {
   for (const auto& topic : image.topics()) {
-    if (broker::image::isInternalTopic(topic->name) || topic->name == sim::TableWriter::kTopic) continue;
+    if (broker::image::isInternalTopic(topic->name) || topic->name == sim::CompactedTopicWriter::kTopic) continue;
     const auto known = topics.find(topic->name);
     if (known != topics.end() && known->second.id == topic->id) {
       known->second.mayBeGone = false;

@@ -9,7 +9,7 @@
 
 namespace klamm::disk_sim {
 
-enum class Act : std::uint8_t {
+enum class Action : std::uint8_t {
   // client requests
   CreateTopic,
   DeleteTopic,
@@ -18,7 +18,7 @@ enum class Act : std::uint8_t {
   DeleteRecords,
   CommitOffset,
   ReadAll,
-  WriteTable,
+  WriteCompacted,
   // the passage of time
   Wait,
   WriteBack,
@@ -38,12 +38,12 @@ enum class Act : std::uint8_t {
   OpenTooMany,
   Heal,
 };
-inline constexpr std::size_t kActs = static_cast<std::size_t>(Act::Heal) + 1;
+inline constexpr std::size_t kActions = static_cast<std::size_t>(Action::Heal) + 1;
 
 /// One step. Its details (which topic, how long) derive from `seed` and the state of the run, so it keeps its meaning
 /// when other events are removed. Threading: value type.
 struct Event {
-  Act act = Act::Wait;
+  Action action = Action::Wait;
   std::uint64_t seed = 0;
 };
 

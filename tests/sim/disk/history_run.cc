@@ -67,7 +67,7 @@ class Run {
   const History& history_;
   Context context_;
   Clients clients_;
-  Table table_{context_};
+  CompactedTopic compactedTopic_{context_};
   int boot_ = 1;
   int transientAtStart_ = 0;
   End endDuringCall_ = End::Kill;
@@ -76,47 +76,47 @@ class Run {
 
 void Run::perform(const Event& event) {
   const std::unique_ptr<Random> random = seededRandom(event.seed);
-  switch (event.act) {
-    case Act::CreateTopic:
+  switch (event.action) {
+    case Action::CreateTopic:
       clients_.createTopic(*random);
       return;
-    case Act::DeleteTopic:
+    case Action::DeleteTopic:
       clients_.deleteTopic(*random);
       return;
-    case Act::Produce:
+    case Action::Produce:
       clients_.produce(*random);
       return;
-    case Act::Retry:
+    case Action::Retry:
       clients_.retry(*random);
       return;
-    case Act::DeleteRecords:
+    case Action::DeleteRecords:
       clients_.deleteRecords(*random);
       return;
-    case Act::CommitOffset:
+    case Action::CommitOffset:
       clients_.commitOffset(*random);
       return;
-    case Act::ReadAll:
+    case Action::ReadAll:
       compareAll(*random);
       return;
-    case Act::WriteTable:
-      table_.write(*random);
+    case Action::WriteCompacted:
+      compactedTopic_.write(*random);
       return;
-    case Act::Wait:
+    case Action::Wait:
       wait(*random);
       return;
-    case Act::Stop:
+    case Action::Stop:
       restart(End::Stop, *random);
       return;
-    case Act::Kill:
+    case Action::Kill:
       restart(End::Kill, *random);
       return;
-    case Act::LosePower:
+    case Action::LosePower:
       restart(End::LosePower, *random);
       return;
-    case Act::KillDuringCall:
+    case Action::KillDuringCall:
       endDuringCall(End::Kill, *random);
       return;
-    case Act::LosePowerDuringCall:
+    case Action::LosePowerDuringCall:
       endDuringCall(End::LosePower, *random);
       return;
     default:
@@ -127,7 +127,7 @@ void Run::perform(const Event& event) {
 
 void Run::compareAll(Random& random) {
   clients_.compareAll(random);
-  table_.compare();
+  compactedTopic_.compare();
 }
 
 void Run::wait(Random& random) {
@@ -146,36 +146,36 @@ void Run::injectFault(const Event& event, Random& random) {
     context_.trace.logEvent("after {} others a call that {} will fail in {}", after, name, directory);
     context_.disk.failCall(call, directory, after);
   };
-  switch (event.act) {
-    case Act::FailRead:
+  switch (event.action) {
+    case Action::FailRead:
       fail(test::DiskCall::Read, "reads");
       return;
-    case Act::FailWrite:
+    case Action::FailWrite:
       fail(test::DiskCall::Write, "writes");
       return;
-    case Act::FailSync:
+    case Action::FailSync:
       fail(test::DiskCall::Sync, "syncs");
       return;
-    case Act::FailName:
+    case Action::FailName:
       fail(test::DiskCall::Name, "makes, renames or removes a file");
       return;
-    case Act::SpoilSector:
+    case Action::SpoilSector:
       if (context_.disk.spoilSector(directory))
         context_.trace.logEvent("a sector in {} cannot be read any more", directory);
       return;
-    case Act::FillUp: {
+    case Action::FillUp: {
       const std::uint64_t left = random.below(2) == 0 ? random.below(3'000) : 0;
       context_.trace.logEvent("the disk has {} bytes left", left);
       context_.diskIsShort = true;
       context_.disk.fillUp(left);
       return;
     }
-    case Act::OpenTooMany:
+    case Action::OpenTooMany:
       context_.trace.logEvent("too many files are open");
       context_.diskIsShort = true;
       context_.disk.refuseToOpen(true);
       return;
-    case Act::WriteBack:
+    case Action::WriteBack:
       context_.trace.logEvent("the system writes some changes to the disk");
       context_.disk.writeBack();
       return;
@@ -244,12 +244,12 @@ void Run::losePower() {
   context_.trace.logEvent("the power fails");
   auto points = recoveryPoints();
   context_.expected.powerLost(points);
-  table_.powerLost(points[TopicPartition{sim::TableWriter::kTopic, 0}.toString()]);
+  compactedTopic_.powerLost(points[TopicPartition{sim::CompactedTopicWriter::kTopic, 0}.toString()]);
 }
 
 void Run::noteProcessEnded() {
   context_.expected.processEnded();
-  table_.processEnded();
+  compactedTopic_.processEnded();
 }
 
 bool Run::endBroker(End end) {
@@ -395,7 +395,7 @@ void Run::finish() {
   context_.broker.pass(Millis(12'000));
   compareLeftovers();
   if (!context_.isOver()) compareRecoveryPoints();
-  if (!context_.isOver()) table_.expectIdle();
+  if (!context_.isOver()) compactedTopic_.expectIdle();
   if (!context_.isOver()) compareAll(*random);
   if (!context_.isOver()) restart(End::Stop, *random);
 }

@@ -11,16 +11,16 @@ namespace {
 using sim::Record;
 using Violation = sim::LogHistory::Violation;
 
-const TopicPartition kTable{sim::TableWriter::kTopic, 0};
+const TopicPartition kTable{sim::CompactedTopicWriter::kTopic, 0};
 
 }  // namespace
 
-broker::log::PartitionLog* Table::findLog() {
+broker::log::PartitionLog* CompactedTopic::findLog() {
   broker::Partition* partition = context_.broker.context().replicas.find(kTable);
   return partition == nullptr || partition->log().failure() ? nullptr : &partition->log();
 }
 
-void Table::create(Random& random) {
+void CompactedTopic::create(Random& random) {
   constexpr const char* kPolicies[] = {"compact", "compact", "compact", "compact,delete", "delete"};
   const char* policy = kPolicies[random.below(std::size(kPolicies))];
   context_.trace.logEvent("topic {} is created with cleanup.policy={}", kTable.topic, policy);
@@ -37,7 +37,7 @@ void Table::create(Random& random) {
   context_.broker.makeSegmentsTiny(kTable.topic);
 }
 
-void Table::write(Random& random) {
+void CompactedTopic::write(Random& random) {
   if (context_.broker.context().image->topic(kTable.topic) == nullptr) create(random);
   compare();
   for (std::uint64_t left = 1 + random.below(25); left > 0 && isCertain_ && writeOne(random); --left)
@@ -45,7 +45,7 @@ void Table::write(Random& random) {
   context_.trace.logEvent("{} is written up to offset {}", kTable.toString(), history_.end());
 }
 
-bool Table::writeOne(Random& random) {
+bool CompactedTopic::writeOne(Random& random) {
   broker::log::PartitionLog* log = findLog();
   if (log == nullptr || context_.isSilent() || context_.isOver()) return false;
   const auto write = writer_.next(*log, random, context_.broker.wallMillis());
@@ -67,12 +67,12 @@ bool Table::writeOne(Random& random) {
   return true;
 }
 
-void Table::powerLost(std::int64_t recoveryPoint) {
+void CompactedTopic::powerLost(std::int64_t recoveryPoint) {
   processEnded();
   minEnd_ = std::min(minEnd_, recoveryPoint);
 }
 
-std::optional<Violation> Table::adoptEnd(const std::vector<Record>& records, std::int64_t end) {
+std::optional<Violation> CompactedTopic::adoptEnd(const std::vector<Record>& records, std::int64_t end) {
   history_.truncateTo(end);
   for (const std::vector<Record>& batch : uncertain_) {
     const Record* stored = sim::findRecord(records, batch.front().offset);
@@ -88,7 +88,7 @@ std::optional<Violation> Table::adoptEnd(const std::vector<Record>& records, std
   return std::nullopt;
 }
 
-std::optional<Violation> Table::check(const std::vector<Record>& records, broker::log::PartitionLog& log) {
+std::optional<Violation> CompactedTopic::check(const std::vector<Record>& records, broker::log::PartitionLog& log) {
   const auto expire = [&] {
     expiredBelow_ = history_.firstRetained(expiredBelow_, log.config(), context_.broker.wallMillis());
   };
@@ -111,7 +111,7 @@ std::optional<Violation> Table::check(const std::vector<Record>& records, broker
   return history_.checkCleaned(section, log);
 }
 
-void Table::compare() {
+void CompactedTopic::compare() {
   if (context_.isSilent() || context_.isOver()) return;
   broker::log::PartitionLog* log = findLog();
   if (log == nullptr) {
@@ -128,7 +128,7 @@ void Table::compare() {
                                    fmt::format("offset {} of {}", violation->offset, log->name()));
 }
 
-void Table::expectIdle() {
+void CompactedTopic::expectIdle() {
   broker::log::PartitionLog* log = findLog();
   if (log == nullptr) return;
   // With a small map, a long log needs many passes.

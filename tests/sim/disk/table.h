@@ -12,9 +12,9 @@
 namespace klamm::disk_sim {
 
 /// Threading: one thread.
-class Table {
+class CompactedTopic {
  public:
-  explicit Table(Context& context) : context_(context) {}
+  explicit CompactedTopic(Context& context) : context_(context) {}
 
   /// Creates the topic if it is missing, and appends some batches while time passes.
   void write(Random& random);
@@ -38,7 +38,7 @@ class Table {
                                                                 broker::log::PartitionLog& log);
 
   Context& context_;
-  sim::TableWriter writer_;
+  sim::CompactedTopicWriter writer_;
   sim::LogHistory history_;
   std::vector<std::vector<sim::Record>> uncertain_;  ///< appends without a success; one may be at the end of the log
   std::int64_t minEnd_ = 0;                          ///< the records below this offset must have survived

@@ -15,7 +15,7 @@ void Replica::format(std::vector<Voter> voters) {
 
 bool Replica::start() {
   failuresBefore_ = disk_.permanentFailures();
-  auto running = std::make_unique<Running>(*options_.scheduler, *options_.random);
+  auto running = std::make_unique<NodeProcess>(*options_.scheduler, *options_.random);
   process_ = running->loop.process;
   MetadataLog::Options how;
   how.disk = &disk_;

@@ -69,8 +69,8 @@ class Replica {
   [[nodiscard]] TimePoint now() const noexcept { return options_.scheduler->now(); }
 
  private:
-  struct Running {
-    Running(sim::Scheduler& scheduler, Random& random) : loop(scheduler), worker(loop, random) {}
+  struct NodeProcess {
+    NodeProcess(sim::Scheduler& scheduler, Random& random) : loop(scheduler), worker(loop, random) {}
     sim::ProcessLoop loop;
     disk_sim::SeededExecutor worker;
     std::unique_ptr<broker::raft::MetadataLog> log;
@@ -81,7 +81,7 @@ class Replica {
   test::FaultyDisk disk_;
   std::string directory_;
   std::shared_ptr<sim::Process> process_;
-  std::unique_ptr<Running> running_;
+  std::unique_ptr<NodeProcess> running_;
   bool hasLostPower_ = true;
   int failuresBefore_ = 0;
 };

@@ -70,8 +70,8 @@ class Quorum {
 
   sim::Report run() {
     for (std::size_t i = 0; i < nodes_.size(); ++i) scheduler_.in(Millis(random_->below(100)), [this, i] { start(i); });
-    const TimePoint calm = scheduler_.now() + kFaultDuration;
-    while (scheduler_.now() < calm && trace_.isGood()) {
+    const TimePoint faultsEnd = scheduler_.now() + kFaultDuration;
+    while (scheduler_.now() < faultsEnd && trace_.isGood()) {
       scheduler_.pass(Millis(random_->below(isHasty_ ? 100 : 400)));
       reapEnded();
       random_->below(3) == 0 ? injectFault() : append();
@@ -206,7 +206,7 @@ class Quorum {
         return;
       case Fault::LoseAllPower:
         if (random_->below(4) != 0) return;
-        for (const auto& one : nodes_) kill(*one, true);
+        for (const auto& victim : nodes_) kill(*victim, true);
         return;
       case Fault::LosePowerSoon:
         node.losesPowerSoon = true;
@@ -267,7 +267,7 @@ class Quorum {
   }
   /// Sometimes asks each leader to add or remove some nodes, one right after the other.
   void changeVoters() {
-    if (!isDynamic_ || isCalm_ || random_->below(4) != 0) return;
+    if (!isDynamic_ || isFaultFree_ || random_->below(4) != 0) return;
     for (Replica* leader : replicas_) {
       if (!leader->isUp() || !leader->driver().isActive() || leader->process()->frozenUntil > scheduler_.now())
         continue;
@@ -356,7 +356,7 @@ class Quorum {
   // --- afterwards ----------------------------------------------------------------------------------------------------
   void recover() {
     trace_.logEvent("all faults end");
-    isCalm_ = true;
+    isFaultFree_ = true;
     cuts_.clear();
     slowUntil_ = {};
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -388,7 +388,7 @@ class Quorum {
   std::vector<Fault> faults_;        ///< the fault kinds of this run
   bool isDynamic_ = false;           ///< voters are added and removed
   unsigned int snapshotOnceIn_ = 0;  ///< snapshot after one in this many commits; 0 means never
-  bool isCalm_ = false;              ///< the faults have ended
+  bool isFaultFree_ = false;         ///< the faults have ended
   bool isHasty_ = false;             ///< faults follow each other closely
   bool sendsSingly_ = false;         ///< one batch per response
   std::map<std::pair<std::int32_t, std::int32_t>, TimePoint> cuts_;

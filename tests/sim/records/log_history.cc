@@ -84,8 +84,9 @@ const char* LogHistory::checkRecord(const Record& record, const Section& section
     return isOpen && log.lastStableOffset() > record.offset ? "the last stable offset contradicts the log" : nullptr;
   }
   const auto aborted = log.abortedTransactions(record.offset, record.offset + 1);
-  const bool isHidden =
-      std::any_of(aborted.begin(), aborted.end(), [&](const auto& one) { return one.producerId == record.producerId; });
+  const bool isHidden = std::any_of(aborted.begin(), aborted.end(), [&](const auto& transaction) {
+    return transaction.producerId == record.producerId;
+  });
   return isHidden == isAborted(record) ? nullptr : "the aborted ranges contradict the log";
 }
 

@@ -13,15 +13,15 @@ Status decodeRecords(const record::RecordBatchView& batch, std::vector<Record>& 
   auto kind = header.isTransactional() ? Record::Kind::Transactional : Record::Kind::Plain;
   if (const auto marker = broker::log::TransactionMarker::of(batch))
     kind = marker->isCommit ? Record::Kind::Commit : Record::Kind::Abort;
-  for (record::RecordView one; reader.next(one);) {
-    records.push_back({.offset = one.offset,
+  for (record::RecordView view; reader.next(view);) {
+    records.push_back({.offset = view.offset,
                        .leaderEpoch = header.partitionLeaderEpoch,
-                       .value = std::string(one.value ? asText(*one.value) : ""),
+                       .value = std::string(view.value ? asText(*view.value) : ""),
                        .kind = kind,
                        .producerId = header.producerId,
-                       .key = std::string(one.key ? asText(*one.key) : ""),
-                       .isTombstone = !one.value,
-                       .timestamp = one.timestamp});
+                       .key = std::string(view.key ? asText(*view.key) : ""),
+                       .isTombstone = !view.value,
+                       .timestamp = view.timestamp});
   }
   return reader.status();
 }
@@ -30,7 +30,7 @@ Result<std::vector<Record>> readRecords(broker::log::PartitionLog& log, std::int
   std::vector<Record> records;
   KLAMM_TRY(
       log.forEachBatch(from, [&](const record::RecordBatchView& batch) { return decodeRecords(batch, records); }));
-  std::erase_if(records, [from](const Record& one) { return one.offset < from; });
+  std::erase_if(records, [from](const Record& decoded) { return decoded.offset < from; });
   return records;
 }
 

@@ -25,7 +25,7 @@ constexpr std::uint64_t kRecordsPerKey = 6;
 }  // namespace
 
 broker::config::BrokerConfig::Entries busyCleanerConfig(Random& random) {
-  const auto oneOf = [&](const char* one, const char* other) { return random.below(2) == 0 ? one : other; };
+  const auto oneOf = [&](const char* first, const char* second) { return random.below(2) == 0 ? first : second; };
   return {{"log.roll.ms", oneOf("100", "300")},
           {"log.cleaner.backoff.ms", "100"},
           {"log.cleaner.min.cleanable.ratio", oneOf("0", "0.1")},
@@ -36,7 +36,8 @@ broker::config::BrokerConfig::Entries busyCleanerConfig(Random& random) {
           {"log.segment.delete.delay.ms", oneOf("0", "60000")}};
 }
 
-TableWriter::Write TableWriter::next(broker::log::PartitionLog& log, Random& random, std::int64_t nowMillis) {
+CompactedTopicWriter::Write CompactedTopicWriter::next(broker::log::PartitionLog& log, Random& random,
+                                                       std::int64_t nowMillis) {
   const auto producerId = static_cast<std::int64_t>(random.below(5));
   const bool isOpen = log.producers().hasOpenTransaction(producerId, 0);
   if (isOpen && random.below(3) != 0) return endTransaction(producerId, random.below(2) == 0, nowMillis);
@@ -53,7 +54,8 @@ TableWriter::Write TableWriter::next(broker::log::PartitionLog& log, Random& ran
   return write;
 }
 
-TableWriter::Write TableWriter::endTransaction(std::int64_t producerId, bool isCommit, std::int64_t nowMillis) {
+CompactedTopicWriter::Write CompactedTopicWriter::endTransaction(std::int64_t producerId, bool isCommit,
+                                                                 std::int64_t nowMillis) {
   return {broker::log::TransactionMarker{
               .producerId = producerId, .producerEpoch = 0, .isCommit = isCommit, .coordinatorEpoch = 0}
               .toBatch(nowMillis),

@@ -15,7 +15,7 @@ namespace klamm::sim {
 
 /// Moves on to new keys as it writes, so that a lost value or tombstone is not soon overwritten.
 /// Threading: one thread.
-class TableWriter {
+class CompactedTopicWriter {
  public:
   static constexpr const char* kTopic = "table";
 

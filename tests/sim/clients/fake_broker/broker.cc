@@ -12,13 +12,13 @@ using protocol::ApiKey;
 
 void Broker::onMetadataChanged() {
   if (!isHealthy()) return;
-  settleProduced();
+  completeReplicated();
   retryFetches();
 }
 
 void Broker::onReplicated(std::int32_t index) {
   if (!isHealthy()) return;
-  settleProduced();
+  completeReplicated();
   retryFetches(index);
 }
 
@@ -48,8 +48,9 @@ void Broker::thaw() {
 void Broker::onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) {
   if (!running_) return;
   // The remaining requests of a closed connection are also handled in order.
-  std::erase_if(channels_, [](const ChannelPtr& one) { return one->waiting.empty() && !one->end->isOpen(); });
-  auto at = std::find_if(channels_.begin(), channels_.end(), [&](const ChannelPtr& one) { return one->end == from; });
+  std::erase_if(channels_, [](const ChannelPtr& known) { return known->waiting.empty() && !known->end->isOpen(); });
+  auto at =
+      std::find_if(channels_.begin(), channels_.end(), [&](const ChannelPtr& known) { return known->end == from; });
   if (at == channels_.end()) at = channels_.insert(at, std::make_shared<Channel>(Channel{.end = from}));
   const ChannelPtr channel = *at;
   channel->waiting.push_back(std::move(frame));
@@ -57,8 +58,8 @@ void Broker::onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) {
 }
 
 bool Broker::owesResponseTo(const std::string& client) const {
-  return std::any_of(channels_.begin(), channels_.end(), [&](const ChannelPtr& one) {
-    return one->client == client && (one->isBusy || !one->waiting.empty());
+  return std::any_of(channels_.begin(), channels_.end(), [&](const ChannelPtr& known) {
+    return known->client == client && (known->isBusy || !known->waiting.empty());
   });
 }
 
@@ -149,7 +150,7 @@ void Broker::dispatch(const RequestPtr& request) {
 
 // ---- responses ------------------------------------------------------------------------------------------------------
 
-bool Broker::once(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
+bool Broker::onceIn(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
 
 void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
   if (frozen_) {
@@ -161,12 +162,12 @@ void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
     return;
   }
   // A client does not wait for a response with acks=0, so it would never notice the stalled connection.
-  if (!frame->empty() && once(condition.silentOnceIn)) return;
-  if (once(condition.resetOnceIn)) {
+  if (!frame->empty() && onceIn(condition.silentOnceIn)) return;
+  if (onceIn(condition.resetOnceIn)) {
     channel->end->reset("Connection reset by peer");
     return;
   }
-  const Duration delay = once(condition.lateOnceIn) ? condition.lateBy : Duration::zero();
+  const Duration delay = onceIn(condition.lateOnceIn) ? condition.lateBy : Duration::zero();
   if (delay == Duration::zero()) {
     sendNow(channel, *frame);
     return;
@@ -176,14 +177,14 @@ void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
 
 void Broker::sendNow(const ChannelPtr& channel, const BufferChain& frame) {
   if (!frame.empty()) channel->end->respond(frame);
-  if (!frame.empty() && once(condition.duplicateOnceIn)) channel->end->respond(frame);
+  if (!frame.empty() && onceIn(condition.duplicateOnceIn)) channel->end->respond(frame);
   channel->isBusy = false;
   readNext(channel);
 }
 
 /// Asks the client to pause, and delays reading its next request.
 std::int32_t Broker::throttle(const Request& request) {
-  if (!once(condition.throttleOnceIn)) return 0;
+  if (!onceIn(condition.throttleOnceIn)) return 0;
   for (const ChannelPtr& channel : channels_) {
     if (channel->end == request.from()) channel->mutedUntil = cluster_.world().now() + condition.throttleFor;
   }
@@ -192,7 +193,7 @@ std::int32_t Broker::throttle(const Request& request) {
 
 ErrorCode Broker::injectedError(ApiKey api) {
   if (const auto denied = cluster_.denials.find(api); denied != cluster_.denials.end()) return denied->second;
-  if (!once(condition.errorOnceIn)) return ErrorCode::None;
+  if (!onceIn(condition.errorOnceIn)) return ErrorCode::None;
   using enum ErrorCode;
   static constexpr ErrorCode kProduceErrors[] = {NotEnoughReplicas, KafkaStorageError, NotLeaderOrFollower,
                                                  RequestTimedOut, TopicAuthorizationFailed};
@@ -227,7 +228,7 @@ ErrorCode Broker::injectedError(ApiKey api) {
 
 // ---- leadership -----------------------------------------------------------------------------------------------------
 
-Broker::Led Broker::led(const Topic* topic, std::int32_t index, std::int32_t epoch, bool byId) const {
+Broker::LeaderLookup Broker::lookUpLeader(const Topic* topic, std::int32_t index, std::int32_t epoch, bool byId) const {
   if (topic == nullptr) return {byId ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition};
   if (index < 0 || static_cast<std::size_t>(index) >= topic->partitions.size())
     return {ErrorCode::UnknownTopicOrPartition};

@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // A scripted broker that responds like Apache Kafka 4.4, using its own metadata image.
 
 #include <deque>
@@ -78,7 +78,7 @@ class Broker final : public Server {
   void sendNow(const ChannelPtr& channel, const BufferChain& frame);
   void dispatch(const RequestPtr& request);
   [[nodiscard]] std::int32_t throttle(const Request& request);
-  [[nodiscard]] bool once(std::uint32_t in);
+  [[nodiscard]] bool onceIn(std::uint32_t in);
   /// Returns the API's denial, or a transient error that is valid for it if `condition` injects one, or None.
   [[nodiscard]] ErrorCode injectedError(protocol::ApiKey api);
 
@@ -98,20 +98,20 @@ class Broker final : public Server {
   void onTransactionRequest(const RequestPtr& request);
 
   // produce.cc
-  struct Production;
-  struct Unreplicated;
+  struct PendingProduce;
+  struct UnreplicatedBatch;
   void onProduce(const RequestPtr& request);
-  void produceTo(const std::shared_ptr<Production>& production, std::size_t topicAt, std::size_t partitionAt,
+  void produceTo(const std::shared_ptr<PendingProduce>& pending, std::size_t topicAt, std::size_t partitionAt,
                  const Buffer& batch);
-  void settleProduced();
-  void finish(Production& production);
+  void completeReplicated();
+  void finish(PendingProduce& pending);
 
   // fetch.cc
-  struct FetchWait;
+  struct DelayedFetch;
   void onFetch(const RequestPtr& request);
-  [[nodiscard]] bool tryFetch(FetchWait& wait, bool isLast);
+  [[nodiscard]] bool tryFetch(DelayedFetch& wait, bool isLast);
   [[nodiscard]] protocol::FetchResponse::PartitionData readPartition(const FetchSession::Partition& of,
-                                                                     const FetchWait& wait, std::size_t taken);
+                                                                     const DelayedFetch& wait, std::size_t taken);
   void add(protocol::FetchResponse& response, const FetchSession::Partition& of,
            protocol::FetchResponse::PartitionData data, std::int16_t version) const;
   /// Retries waiting fetches. If `index` is set, retries only those that read that partition.
@@ -123,19 +123,19 @@ class Broker final : public Server {
   void onLeaderEpoch(const RequestPtr& request);
 
   // group_requests.cc
-  [[nodiscard]] ErrorCode coordinates(protocol::ApiKey api);
+  [[nodiscard]] ErrorCode coordinatorError(protocol::ApiKey api);
   void onGroupRequest(const RequestPtr& request);
   template <class Body, class Serve>
   void onMember(const RequestPtr& request, Serve serve);
   void onOffsetCommit(const RequestPtr& request);
   void onOffsetFetch(const RequestPtr& request);
 
-  struct Led {
+  struct LeaderLookup {
     ErrorCode error = ErrorCode::None;
     const Partition* partition = nullptr;
   };
   /// Returns the partition if this broker's image shows it as the leader in the client's epoch.
-  [[nodiscard]] Led led(const Topic* topic, std::int32_t index, std::int32_t epoch, bool byId) const;
+  [[nodiscard]] LeaderLookup lookUpLeader(const Topic* topic, std::int32_t index, std::int32_t epoch, bool byId) const;
   /// Checks the controller's image. A deposed leader cannot replicate, even before it learns of the change.
   [[nodiscard]] bool isDeposed(const Uuid& topic, std::int32_t index) const;
 
@@ -146,8 +146,8 @@ class Broker final : public Server {
   bool running_ = true;
   bool frozen_ = false;
   std::vector<ChannelPtr> channels_;
-  std::vector<std::shared_ptr<FetchWait>> fetches_;
-  std::vector<std::shared_ptr<Unreplicated>> unreplicated_;
+  std::vector<std::shared_ptr<DelayedFetch>> fetches_;
+  std::vector<std::shared_ptr<UnreplicatedBatch>> unreplicated_;
   FetchSessions sessions_{id_};
   std::uint64_t requests_ = 0;
 };

@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // The faults that a broker currently injects.
 
 #include <cstdint>

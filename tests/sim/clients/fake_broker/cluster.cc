@@ -23,7 +23,7 @@ Cluster::Cluster(World& world, Settings settings) : world_(world), settings_(set
 
 Cluster::Address& Cluster::addressOf(int broker) const {
   return **std::find_if(addresses_.begin(), addresses_.end(),
-                        [&](const auto& one) { return one->broker->id() == broker; });
+                        [&](const auto& address) { return address->broker->id() == broker; });
 }
 
 std::string Cluster::bootstrap() const {
@@ -65,19 +65,19 @@ void Cluster::lead(Partition& partition, int leader) {
 }
 
 int Cluster::anyAlive(const Image& image, int except) {
-  std::vector<int> able;
-  for (const int one : image.alive) {
-    if (one != except) able.push_back(one);
+  std::vector<int> candidates;
+  for (const int id : image.alive) {
+    if (id != except) candidates.push_back(id);
   }
-  return able.empty() ? kNoBroker : able[world_.scenarioRandom().below(able.size())];
+  return candidates.empty() ? kNoBroker : candidates[world_.scenarioRandom().below(candidates.size())];
 }
 
 int Cluster::anyReplica(const Image& image, const Partition& partition, int except) {
-  std::vector<int> able;
-  for (const int one : partition.replicas) {
-    if (one != except && image.alive.contains(one)) able.push_back(one);
+  std::vector<int> candidates;
+  for (const int replica : partition.replicas) {
+    if (replica != except && image.alive.contains(replica)) candidates.push_back(replica);
   }
-  return able.empty() ? kNoBroker : able[world_.scenarioRandom().below(able.size())];
+  return candidates.empty() ? kNoBroker : candidates[world_.scenarioRandom().below(candidates.size())];
 }
 
 void Cluster::grow(const Image& image, Topic& topic, int partitions) {
@@ -210,11 +210,11 @@ void Cluster::thaw(int id) {
 
 void Cluster::swapAddresses(int first, int second) {
   world_.trace().logEvent("brokers {} and {} trade addresses", first, second);
-  Link& one = broker(first).link();
-  Link& other = broker(second).link();
-  for (Link* link : {&one, &other}) link->resetAll("Connection reset by peer");
-  broker(first).attach(other);
-  broker(second).attach(one);
+  Link& firstLink = broker(first).link();
+  Link& secondLink = broker(second).link();
+  for (Link* link : {&firstLink, &secondLink}) link->resetAll("Connection reset by peer");
+  broker(first).attach(secondLink);
+  broker(second).attach(firstLink);
   std::swap(addressOf(first).broker, addressOf(second).broker);
   world_.in(settings_.noticesWithin, [this, first, second] {
     for (const int id : {first, second}) advertised_[id] = addressOf(id).host;
@@ -222,7 +222,7 @@ void Cluster::swapAddresses(int first, int second) {
 }
 
 void Cluster::failHandshakes(ErrorCode code) {
-  for (const auto& one : brokers_) one->link().failHandshakes(code);
+  for (const auto& node : brokers_) node->link().failHandshakes(code);
 }
 
 void Cluster::replicate(const Uuid& topic, std::int32_t index) {

@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // A scripted Kafka cluster: the controller's decisions and the brokers.
 
 #include <functional>
@@ -16,7 +16,7 @@
 namespace klamm::sim {
 
 /// An offset that a member has committed. Threading: value type.
-struct CommitSeen {
+struct ObservedCommit {
   std::shared_ptr<ServerEnd> connection = {};
   std::string member = {};
   std::int32_t generation = -1;
@@ -83,7 +83,7 @@ class Cluster {
   /// Called, if set, after a leader has accepted a batch and before it responds.
   std::function<void(const Request&, std::int32_t partition, std::size_t bytes)> onAccepted = {};
   /// Called for each stored offset.
-  std::function<void(const CommitSeen&)> onCommit = [](const CommitSeen&) {};
+  std::function<void(const ObservedCommit&)> onCommit = [](const ObservedCommit&) {};
   /// Called for each frame that a client writes to a connection.
   std::function<void(const Buffer&)> onWritten = [](const Buffer&) {};
   /// Called for each Fetch request, with all the partitions that it reads.

@@ -9,8 +9,8 @@ constexpr std::int32_t kFinalEpoch = -1;
 constexpr std::int32_t kInitialEpoch = 0;
 
 template <class Topic>
-bool isSameTopic(const FetchSession::Partition& one, const Topic& topic) {
-  return one.topic == topic.topic && one.topicId == topic.topicId;
+bool isSameTopic(const FetchSession::Partition& cached, const Topic& topic) {
+  return cached.topic == topic.topic && cached.topicId == topic.topicId;
 }
 
 }  // namespace
@@ -18,8 +18,8 @@ bool isSameTopic(const FetchSession::Partition& one, const Topic& topic) {
 void FetchSession::take(const std::vector<protocol::FetchRequest::FetchTopic>& topics) {
   for (const auto& topic : topics) {
     for (const auto& requested : topic.partitions) {
-      const auto at = std::find_if(partitions.begin(), partitions.end(), [&](const Partition& one) {
-        return isSameTopic(one, topic) && one.requested.partition == requested.partition;
+      const auto at = std::find_if(partitions.begin(), partitions.end(), [&](const Partition& cached) {
+        return isSameTopic(cached, topic) && cached.requested.partition == requested.partition;
       });
       if (at != partitions.end())
         at->requested = requested;
@@ -31,9 +31,9 @@ void FetchSession::take(const std::vector<protocol::FetchRequest::FetchTopic>& t
 
 void FetchSession::forget(const std::vector<protocol::FetchRequest::ForgottenTopic>& topics) {
   for (const auto& topic : topics) {
-    std::erase_if(partitions, [&](const Partition& one) {
-      return isSameTopic(one, topic) &&
-             std::count(topic.partitions.begin(), topic.partitions.end(), one.requested.partition) != 0;
+    std::erase_if(partitions, [&](const Partition& cached) {
+      return isSameTopic(cached, topic) &&
+             std::count(topic.partitions.begin(), topic.partitions.end(), cached.requested.partition) != 0;
     });
   }
 }

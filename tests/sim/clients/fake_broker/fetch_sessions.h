@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // The fetch sessions that a broker keeps between requests (KIP-227).
 
 #include <cstdint>

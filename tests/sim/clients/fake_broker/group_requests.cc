@@ -22,7 +22,7 @@ Response failed(ErrorCode error) {
 
 }  // namespace
 
-ErrorCode Broker::coordinates(ApiKey api) {
+ErrorCode Broker::coordinatorError(ApiKey api) {
   if (image_->coordinator != id_ || cluster_.image().coordinator != id_) return ErrorCode::NotCoordinator;
   return injectedError(api);
 }
@@ -68,7 +68,7 @@ template <class Body, class Serve>
 void Broker::onMember(const RequestPtr& request, Serve serve) {
   const auto body = request->body<Body>();
   if (!body) return request->from()->reset(body.error().message());
-  const ErrorCode error = coordinates(request->api());
+  const ErrorCode error = coordinatorError(request->api());
   if (error == ErrorCode::NotCoordinator) cluster_.onSeeksCoordinator(*request);
   if (error != ErrorCode::None) return respond(request, failed<typename Body::Response>(error));
   serve(*body, cluster_.groups().at(body->groupId));
@@ -81,7 +81,7 @@ void Broker::onOffsetCommit(const RequestPtr& request) {
     return;
   }
   Group& group = cluster_.groups().at(body->groupId);
-  ErrorCode error = coordinates(request->api());
+  ErrorCode error = coordinatorError(request->api());
   if (error == ErrorCode::None) error = group.mayCommit(body->memberId, body->generationIdOrMemberEpoch);
   const bool byId = request->version() >= 10;
   protocol::OffsetCommitResponse response;
@@ -90,23 +90,23 @@ void Broker::onOffsetCommit(const RequestPtr& request) {
     out.name = topic.name;
     out.topicId = topic.topicId;
     const Topic* known = byId ? image_->topic(topic.topicId) : image_->topic(topic.name);
-    for (const auto& one : topic.partitions) {
+    for (const auto& partition : topic.partitions) {
       ErrorCode result = error;
       if (result == ErrorCode::None && known == nullptr)
         result = byId ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
-      out.partitions.push_back({.partitionIndex = one.partitionIndex, .errorCode = result});
+      out.partitions.push_back({.partitionIndex = partition.partitionIndex, .errorCode = result});
       if (result != ErrorCode::None) continue;
-      group.offsets[{known->id, one.partitionIndex}] = {one.committedOffset, one.committedLeaderEpoch,
-                                                        one.committedMetadata.value_or("")};
+      group.offsets[{known->id, partition.partitionIndex}] = {partition.committedOffset, partition.committedLeaderEpoch,
+                                                              partition.committedMetadata.value_or("")};
       cluster_.onCommit({.connection = request->from(),
                          .member = body->memberId,
                          .generation = body->generationIdOrMemberEpoch,
                          .topic = known->id,
-                         .partition = one.partitionIndex,
-                         .offset = one.committedOffset,
-                         .metadata = one.committedMetadata.value_or("")});
-      cluster_.world().trace().logEvent("{} commits {} for {}-{}", request->client(), one.committedOffset, known->name,
-                                        one.partitionIndex);
+                         .partition = partition.partitionIndex,
+                         .offset = partition.committedOffset,
+                         .metadata = partition.committedMetadata.value_or("")});
+      cluster_.world().trace().logEvent("{} commits {} for {}-{}", request->client(), partition.committedOffset,
+                                        known->name, partition.partitionIndex);
     }
   }
   respond(request, std::move(response));
@@ -119,15 +119,15 @@ void Broker::onOffsetFetch(const RequestPtr& request) {
     return;
   }
   const bool byId = request->version() >= 10;
-  const ErrorCode error = coordinates(request->api());
+  const ErrorCode error = coordinatorError(request->api());
   protocol::OffsetFetchResponse response;
-  for (const auto& one : body->groups) {
+  for (const auto& requested : body->groups) {
     auto& out = response.groups.emplace_back();
-    out.groupId = one.groupId;
+    out.groupId = requested.groupId;
     out.errorCode = error;
-    if (error != ErrorCode::None || !one.topics) continue;
-    const Group& group = cluster_.groups().at(one.groupId);
-    for (const auto& topic : *one.topics) {
+    if (error != ErrorCode::None || !requested.topics) continue;
+    const Group& group = cluster_.groups().at(requested.groupId);
+    for (const auto& topic : *requested.topics) {
       auto& offsets = out.topics.emplace_back();
       offsets.name = topic.name;
       offsets.topicId = topic.topicId;

@@ -66,7 +66,7 @@ void Group::prepare(const std::string& why) {
 void Group::completeIfAllJoined() {
   if (state_ != State::Preparing) return;
   const bool all =
-      std::all_of(members_.begin(), members_.end(), [](const auto& one) { return one.second.joining != nullptr; });
+      std::all_of(members_.begin(), members_.end(), [](const auto& entry) { return entry.second.joining != nullptr; });
   if (!all) return;
   if (world_.now() >= notBefore_) {
     complete();
@@ -76,10 +76,10 @@ void Group::completeIfAllJoined() {
 }
 
 void Group::complete() {
-  std::erase_if(members_, [this](const auto& one) {
-    if (one.second.joining != nullptr) return false;
-    world_.trace().logEvent("group {} goes on without {}, which has not joined in time", name_, one.first);
-    dropped_.insert(one.first);
+  std::erase_if(members_, [this](const auto& entry) {
+    if (entry.second.joining != nullptr) return false;
+    world_.trace().logEvent("group {} goes on without {}, which has not joined in time", name_, entry.first);
+    dropped_.insert(entry.first);
     return true;
   });
   ++generation_;
@@ -102,8 +102,8 @@ void Group::respondToJoin(const std::string& id, Member& member) {
   response.memberId = id;
   member.lastHeartbeat = world_.now();
   if (id == leader_) {
-    for (const auto& [other, one] : members_)
-      response.members.push_back({.memberId = other, .metadata = one.protocols.front().metadata});
+    for (const auto& [other, joined] : members_)
+      response.members.push_back({.memberId = other, .metadata = joined.protocols.front().metadata});
   }
   std::exchange(member.joining, nullptr)(std::move(response));
 }
@@ -123,8 +123,9 @@ void Group::sync(const protocol::SyncGroupRequest& request, Reply<protocol::Sync
   if (state_ == State::Completing && request.memberId != leader_) return;
   if (state_ == State::Completing) {
     for (auto& [id, member] : members_) member.assignment = {};
-    for (const auto& one : request.assignments) {
-      if (const auto at = members_.find(one.memberId); at != members_.end()) at->second.assignment = one.assignment;
+    for (const auto& assigned : request.assignments) {
+      if (const auto at = members_.find(assigned.memberId); at != members_.end())
+        at->second.assignment = assigned.assignment;
     }
     state_ = State::Stable;
   }

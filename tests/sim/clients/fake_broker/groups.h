@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // The groups of a cluster, as the coordinator of the classic protocol keeps them.
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace klamm::sim {
 
-struct Committed {
+struct StoredOffset {
   std::int64_t offset = -1;
   std::int32_t leaderEpoch = -1;
   std::string metadata = {};
@@ -48,7 +48,7 @@ class Group {
   void moved();
 
   [[nodiscard]] std::size_t members() const noexcept { return members_.size(); }
-  std::map<std::pair<Uuid, std::int32_t>, Committed> offsets = {};
+  std::map<std::pair<Uuid, std::int32_t>, StoredOffset> offsets = {};
 
  private:
   enum class State : std::uint8_t { Empty, Preparing, Completing, Stable };

@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // The controller's metadata. Each broker receives it after a delay.
 
 #include <cstdint>

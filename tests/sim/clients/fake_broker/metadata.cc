@@ -30,14 +30,14 @@ Response::MetadataResponseTopic describe(const Image& image, const Topic& topic)
   described.topicId = topic.id;
   std::int32_t index = 0;
   for (const Partition& partition : topic.partitions) {
-    auto& one = described.partitions.emplace_back();
-    one.partitionIndex = index++;
-    one.leaderId = partition.leader;
-    one.leaderEpoch = partition.epoch;
-    if (partition.leader == kNoBroker) one.errorCode = ErrorCode::LeaderNotAvailable;
-    one.replicaNodes.assign(partition.replicas.begin(), partition.replicas.end());
+    auto& result = described.partitions.emplace_back();
+    result.partitionIndex = index++;
+    result.leaderId = partition.leader;
+    result.leaderEpoch = partition.epoch;
+    if (partition.leader == kNoBroker) result.errorCode = ErrorCode::LeaderNotAvailable;
+    result.replicaNodes.assign(partition.replicas.begin(), partition.replicas.end());
     for (const int replica : partition.replicas)
-      (image.alive.contains(replica) ? one.isrNodes : one.offlineReplicas).push_back(replica);
+      (image.alive.contains(replica) ? result.isrNodes : result.offlineReplicas).push_back(replica);
   }
   return described;
 }
@@ -62,13 +62,13 @@ void Broker::onMetadata(const RequestPtr& request) {
   if (!body->topics) {
     for (const auto& [name, topic] : image_->topics) response.topics.push_back(describe(*image_, topic));
   } else {
-    for (const auto& one : *body->topics) {
+    for (const auto& requested : *body->topics) {
       if (const auto denied = cluster_.denials.find(request->api()); denied != cluster_.denials.end())
-        response.topics.push_back({.errorCode = denied->second, .name = one.name});
-      else if (const Topic* topic = image_->topic(one.name.value_or("")))
+        response.topics.push_back({.errorCode = denied->second, .name = requested.name});
+      else if (const Topic* topic = image_->topic(requested.name.value_or("")))
         response.topics.push_back(describe(*image_, *topic));
       else
-        response.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = one.name});
+        response.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = requested.name});
     }
   }
   respond(request, std::move(response));
@@ -84,11 +84,12 @@ void Broker::onFindCoordinator(const RequestPtr& request) {
   protocol::FindCoordinatorResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
   for (const std::string& key : body->coordinatorKeys) {
-    auto& one = response.coordinators.emplace_back();
-    one.key = key;
-    one.errorCode = image_->coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
-    one.nodeId = one.errorCode == ErrorCode::None ? image_->coordinator : kNoBroker;
-    if (one.errorCode == ErrorCode::None) one.host = cluster_.hostOf(image_->coordinator), one.port = Cluster::kPort;
+    auto& coordinator = response.coordinators.emplace_back();
+    coordinator.key = key;
+    coordinator.errorCode = image_->coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
+    coordinator.nodeId = coordinator.errorCode == ErrorCode::None ? image_->coordinator : kNoBroker;
+    if (coordinator.errorCode == ErrorCode::None)
+      coordinator.host = cluster_.hostOf(image_->coordinator), coordinator.port = Cluster::kPort;
   }
   respond(request, std::move(response));
 }

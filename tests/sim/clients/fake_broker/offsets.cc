@@ -24,20 +24,21 @@ void Broker::onListOffsets(const RequestPtr& request) {
   for (const auto& topic : body->topics) {
     auto& out = response.topics.emplace_back();
     out.name = topic.name;
-    for (const auto& one : topic.partitions) {
+    for (const auto& requested : topic.partitions) {
       auto& result = out.partitions.emplace_back();
-      result.partitionIndex = one.partitionIndex;
-      const Led led = this->led(image_->topic(topic.name), one.partitionIndex, one.currentLeaderEpoch, false);
-      const bool asFollower = isDebugging && led.error == ErrorCode::NotLeaderOrFollower;
-      result.errorCode = led.error == ErrorCode::None || asFollower ? injectedError(request->api()) : led.error;
+      result.partitionIndex = requested.partitionIndex;
+      const LeaderLookup lookup =
+          this->lookUpLeader(image_->topic(topic.name), requested.partitionIndex, requested.currentLeaderEpoch, false);
+      const bool asFollower = isDebugging && lookup.error == ErrorCode::NotLeaderOrFollower;
+      result.errorCode = lookup.error == ErrorCode::None || asFollower ? injectedError(request->api()) : lookup.error;
       if (result.errorCode != ErrorCode::None) continue;
-      const PartitionLog& log = *led.partition->log;
-      const PartitionLog::Offsets offsets = log.offsetsIn(led.partition->epoch);
-      if (one.timestamp == kLatest)
+      const PartitionLog& log = *lookup.partition->log;
+      const PartitionLog::Offsets offsets = log.offsetsIn(lookup.partition->epoch);
+      if (requested.timestamp == kLatest)
         result.offset = isDebugging && !asFollower ? offsets.end : offsets.highWatermark;
-      else if (one.timestamp == kEarliest)
+      else if (requested.timestamp == kEarliest)
         result.offset = log.start();
-      result.leaderEpoch = log.epochAt(result.offset, led.partition->epoch);
+      result.leaderEpoch = log.epochAt(result.offset, lookup.partition->epoch);
     }
   }
   respond(request, std::move(response));
@@ -52,15 +53,16 @@ void Broker::onDescribeProducers(const RequestPtr& request) {
   }
   const auto& topic = body->topics.at(0);
   const std::int32_t index = topic.partitionIndexes.at(0);
-  const Led led = this->led(image_->topic(topic.name), index, -1, false);
+  const LeaderLookup lookup = this->lookUpLeader(image_->topic(topic.name), index, -1, false);
   protocol::DescribeProducersResponse response;
-  response.topics.push_back({.name = topic.name, .partitions = {{.partitionIndex = index, .errorCode = led.error}}});
-  if (led.error != ErrorCode::None) {
+  response.topics.push_back({.name = topic.name, .partitions = {{.partitionIndex = index, .errorCode = lookup.error}}});
+  if (lookup.error != ErrorCode::None) {
     respond(request, std::move(response));
     return;
   }
   std::map<std::int64_t, record::BatchHeader> last;
-  for (const PartitionLog::Batch& batch : led.partition->log->batches()) last[batch.header.producerId] = batch.header;
+  for (const PartitionLog::Batch& batch : lookup.partition->log->batches())
+    last[batch.header.producerId] = batch.header;
   for (const auto& [id, header] : last) {
     response.topics.front().partitions.front().activeProducers.push_back(
         {.producerId = id, .producerEpoch = header.producerEpoch, .lastSequence = header.lastSequence()});
@@ -78,13 +80,14 @@ void Broker::onLeaderEpoch(const RequestPtr& request) {
   for (const auto& topic : body->topics) {
     auto& out = response.topics.emplace_back();
     out.topic = topic.topic;
-    for (const auto& one : topic.partitions) {
+    for (const auto& requested : topic.partitions) {
       auto& result = out.partitions.emplace_back();
-      result.partition = one.partition;
-      const Led led = this->led(image_->topic(topic.topic), one.partition, one.currentLeaderEpoch, false);
-      result.errorCode = led.error == ErrorCode::None ? injectedError(request->api()) : led.error;
+      result.partition = requested.partition;
+      const LeaderLookup lookup =
+          this->lookUpLeader(image_->topic(topic.topic), requested.partition, requested.currentLeaderEpoch, false);
+      result.errorCode = lookup.error == ErrorCode::None ? injectedError(request->api()) : lookup.error;
       if (result.errorCode != ErrorCode::None) continue;
-      const PartitionLog::EpochEnd end = led.partition->log->endOf(one.leaderEpoch, led.partition->epoch);
+      const PartitionLog::EpochEnd end = lookup.partition->log->endOf(requested.leaderEpoch, lookup.partition->epoch);
       result.leaderEpoch = end.epoch;
       result.endOffset = end.offset;
     }

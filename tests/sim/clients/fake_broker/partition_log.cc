@@ -22,7 +22,7 @@ std::vector<const record::BatchHeader*> PartitionLog::lastOf(std::int64_t produc
 }
 
 bool PartitionLog::followsLateCopy(const record::BatchHeader& batch) const {
-  const auto isSameProducer = [&](const Batch& one) { return one.header.producerId == batch.producerId; };
+  const auto isSameProducer = [&](const Batch& stored) { return stored.header.producerId == batch.producerId; };
   const auto before = std::find_if(batches_.rbegin(), batches_.rend(), isSameProducer);
   return before != batches_.rend() && before->isLateCopy && before->header.producerEpoch == batch.producerEpoch;
 }
@@ -31,10 +31,10 @@ std::optional<PartitionLog::Appended> PartitionLog::checkSequence(const record::
   if (!batch.hasProducerId()) return std::nullopt;
   const auto earlier = lastOf(batch.producerId);
   if (earlier.empty()) return std::nullopt;  // an unknown producer may use any sequence
-  for (const record::BatchHeader* one : earlier) {
-    if (one->producerEpoch == batch.producerEpoch && one->baseSequence == batch.baseSequence &&
-        one->lastSequence() == batch.lastSequence())
-      return Appended{ErrorCode::None, one->baseOffset};
+  for (const record::BatchHeader* stored : earlier) {
+    if (stored->producerEpoch == batch.producerEpoch && stored->baseSequence == batch.baseSequence &&
+        stored->lastSequence() == batch.lastSequence())
+      return Appended{ErrorCode::None, stored->baseOffset};
   }
   const record::BatchHeader& last = *earlier.front();
   if (batch.producerEpoch < last.producerEpoch) return Appended{ErrorCode::InvalidProducerEpoch, -1};
@@ -47,9 +47,9 @@ std::optional<PartitionLog::Appended> PartitionLog::checkSequence(const record::
 PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leaderEpoch, bool isAbandoned) {
   auto header = record::BatchHeader::parse(batch);
   if (!header || header->crc != record::computeCrc(batch)) return {ErrorCode::CorruptMessage, -1};
-  if (const auto settled = checkSequence(*header)) {
-    if (settled->error == ErrorCode::OutOfOrderSequenceNumber) outOfOrder_.insert(header->crc);
-    return *settled;
+  if (const auto earlyResult = checkSequence(*header)) {
+    if (earlyResult->error == ErrorCode::OutOfOrderSequenceNumber) outOfOrder_.insert(header->crc);
+    return *earlyResult;
   }
   auto memory = allocateShared(batch.size());
   std::copy(batch.begin(), batch.end(), memory.get());
@@ -74,7 +74,7 @@ void PartitionLog::truncate() {
 BufferChain PartitionLog::read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const {
   BufferChain chain;
   auto at = std::partition_point(batches_.begin(), batches_.end(),
-                                 [offset](const Batch& one) { return one.header.lastOffset() < offset; });
+                                 [offset](const Batch& stored) { return stored.header.lastOffset() < offset; });
   for (; at != batches_.end() && at->header.baseOffset < limit; ++at) {
     if (!(atLeastOne && chain.empty()) && chain.size() + at->bytes.size() > maxBytes) break;
     chain.add(ChainPart(at->bytes));
@@ -86,16 +86,17 @@ PartitionLog::EpochEnd PartitionLog::endOf(std::int32_t epoch, std::int32_t curr
   if (epoch > currentEpoch) return {-1, -1};
   if (epoch == currentEpoch) return {currentEpoch, end_};
   EpochEnd end;
-  for (const Batch& one : batches_) {
-    if (one.header.partitionLeaderEpoch > epoch) return {end.epoch, one.header.baseOffset};
-    end = {one.header.partitionLeaderEpoch, one.header.nextOffset()};
+  for (const Batch& stored : batches_) {
+    if (stored.header.partitionLeaderEpoch > epoch) return {end.epoch, stored.header.baseOffset};
+    end = {stored.header.partitionLeaderEpoch, stored.header.nextOffset()};
   }
   return end.epoch < 0 ? EpochEnd{epoch, end_} : EpochEnd{end.epoch, end_};
 }
 
 std::int32_t PartitionLog::epochAt(std::int64_t offset, std::int32_t otherwise) const {
-  for (const Batch& one : batches_) {
-    if (one.header.baseOffset <= offset && offset <= one.header.lastOffset()) return one.header.partitionLeaderEpoch;
+  for (const Batch& stored : batches_) {
+    if (stored.header.baseOffset <= offset && offset <= stored.header.lastOffset())
+      return stored.header.partitionLeaderEpoch;
   }
   return otherwise;
 }

@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // The records of one partition, as its leader holds them.
 
 #include <algorithm>

@@ -7,16 +7,16 @@
 namespace klamm::sim {
 
 /// A request that is waiting for the results of its partitions.
-struct Broker::Production {
+struct Broker::PendingProduce {
   RequestPtr request;
   std::int16_t acks;
   protocol::ProduceResponse response = {};
-  std::size_t open = 1;  ///< batches awaiting replication, plus one while the request is being read
+  std::size_t remaining = 1;  ///< batches awaiting replication, plus one while the request is being read
 };
 
 /// A batch that the followers do not have yet.
-struct Broker::Unreplicated {
-  std::shared_ptr<Production> of;
+struct Broker::UnreplicatedBatch {
+  std::shared_ptr<PendingProduce> produce;
   std::size_t topicAt;
   std::size_t partitionAt;
   Uuid topic;
@@ -24,7 +24,7 @@ struct Broker::Unreplicated {
   std::int32_t epoch;
   std::int64_t end;  ///< log end offset after this batch
 
-  [[nodiscard]] auto& result() const { return of->response.responses[topicAt].partitionResponses[partitionAt]; }
+  [[nodiscard]] auto& result() const { return produce->response.responses[topicAt].partitionResponses[partitionAt]; }
 };
 
 void Broker::onProduce(const RequestPtr& request) {
@@ -33,95 +33,97 @@ void Broker::onProduce(const RequestPtr& request) {
     request->from()->reset(body.error().message());
     return;
   }
-  auto production = std::make_shared<Production>(Production{request, body->acks});
+  auto pending = std::make_shared<PendingProduce>(PendingProduce{request, body->acks});
   for (std::size_t topicAt = 0; topicAt < body->topicData.size(); ++topicAt) {
     const auto& topic = body->topicData[topicAt];
-    production->response.responses.push_back({.name = topic.name, .topicId = topic.topicId});
+    pending->response.responses.push_back({.name = topic.name, .topicId = topic.topicId});
     for (std::size_t at = 0; at < topic.partitionData.size(); ++at) {
-      production->response.responses.back().partitionResponses.emplace_back().index = topic.partitionData[at].index;
-      produceTo(production, topicAt, at, topic.partitionData[at].records->buffer());
+      pending->response.responses.back().partitionResponses.emplace_back().index = topic.partitionData[at].index;
+      produceTo(pending, topicAt, at, topic.partitionData[at].records->buffer());
     }
   }
-  finish(*production);
+  finish(*pending);
 }
 
-void Broker::finish(Production& production) {
-  if (--production.open != 0) return;
-  if (production.acks != 0) {
-    respond(production.request, std::move(production.response));
+void Broker::finish(PendingProduce& pending) {
+  if (--pending.remaining != 0) return;
+  if (pending.acks != 0) {
+    respond(pending.request, std::move(pending.response));
     return;
   }
-  for (const auto& topic : production.response.responses) {
+  for (const auto& topic : pending.response.responses) {
     for (const auto& partition : topic.partitionResponses) {
       if (partition.errorCode != ErrorCode::None) {
-        production.request->from()->reset("the broker rejects a batch of acks=0");
+        pending.request->from()->reset("the broker rejects a batch of acks=0");
         return;
       }
     }
   }
-  production.request->finishWithoutResponse();
+  pending.request->finishWithoutResponse();
 }
 
-void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_t topicAt, std::size_t partitionAt,
+void Broker::produceTo(const std::shared_ptr<PendingProduce>& pending, std::size_t topicAt, std::size_t partitionAt,
                        const Buffer& batch) {
-  cluster_.onBatch(*production->request, batch.view());
-  auto& out = production->response.responses[topicAt];
+  cluster_.onBatch(*pending->request, batch.view());
+  auto& out = pending->response.responses[topicAt];
   auto& result = out.partitionResponses[partitionAt];
-  const bool byId = production->request->version() >= 13;
+  const bool byId = pending->request->version() >= 13;
   const Topic* topic = byId ? image_->topic(out.topicId) : image_->topic(out.name);
-  const Led led = this->led(topic, result.index, -1, byId);
+  const LeaderLookup lookup = this->lookUpLeader(topic, result.index, -1, byId);
   result.baseOffset = -1;
-  result.errorCode = led.error == ErrorCode::None ? injectedError(production->request->api()) : led.error;
-  if (led.error == ErrorCode::NotLeaderOrFollower && production->request->version() >= 10) {
-    result.currentLeader = {.leaderId = led.partition->leader, .leaderEpoch = led.partition->epoch};
-    if (const int leader = led.partition->leader; leader != kNoBroker)
-      production->response.nodeEndpoints.push_back(
+  result.errorCode = lookup.error == ErrorCode::None ? injectedError(pending->request->api()) : lookup.error;
+  if (lookup.error == ErrorCode::NotLeaderOrFollower && pending->request->version() >= 10) {
+    result.currentLeader = {.leaderId = lookup.partition->leader, .leaderEpoch = lookup.partition->epoch};
+    if (const int leader = lookup.partition->leader; leader != kNoBroker)
+      pending->response.nodeEndpoints.push_back(
           {.nodeId = leader, .host = cluster_.hostOf(leader), .port = Cluster::kPort});
   }
   if (result.errorCode != ErrorCode::None) return;
   if (batch.size() > topic->maxMessageBytes) {  // Kafka checks this before it looks for a duplicate
     result.errorCode = ErrorCode::MessageTooLarge;
-    led.partition->log->rejectAsTooLarge(batch.view());
+    lookup.partition->log->rejectAsTooLarge(batch.view());
     return;
   }
   const bool deposed = isDeposed(topic->id, result.index);  // if so, this write will be lost
   const PartitionLog::Appended appended =
-      deposed ? PartitionLog::Appended{ErrorCode::None, led.partition->log->end()}
-              : led.partition->log->append(batch.view(), led.partition->epoch, !production->request->from()->isOpen());
-  if (deposed) led.partition->log->lose(batch);
+      deposed
+          ? PartitionLog::Appended{ErrorCode::None, lookup.partition->log->end()}
+          : lookup.partition->log->append(batch.view(), lookup.partition->epoch, !pending->request->from()->isOpen());
+  if (deposed) lookup.partition->log->lose(batch);
   result.errorCode = appended.error;
   result.baseOffset = appended.baseOffset;
   if (appended.error != ErrorCode::None) return;
-  if (production->acks == -1) {
-    ++production->open;
-    unreplicated_.push_back(std::make_shared<Unreplicated>(Unreplicated{.of = production,
-                                                                        .topicAt = topicAt,
-                                                                        .partitionAt = partitionAt,
-                                                                        .topic = topic->id,
-                                                                        .index = result.index,
-                                                                        .epoch = led.partition->epoch,
-                                                                        .end = led.partition->log->end()}));
+  if (pending->acks == -1) {
+    ++pending->remaining;
+    unreplicated_.push_back(
+        std::make_shared<UnreplicatedBatch>(UnreplicatedBatch{.produce = pending,
+                                                              .topicAt = topicAt,
+                                                              .partitionAt = partitionAt,
+                                                              .topic = topic->id,
+                                                              .index = result.index,
+                                                              .epoch = lookup.partition->epoch,
+                                                              .end = lookup.partition->log->end()}));
   }
   if (deposed) return;
-  if (cluster_.onAccepted) cluster_.onAccepted(*production->request, result.index, batch.size());
+  if (cluster_.onAccepted) cluster_.onAccepted(*pending->request, result.index, batch.size());
   cluster_.replicate(topic->id, result.index);
 }
 
-void Broker::settleProduced() {
+void Broker::completeReplicated() {
   const auto waiting = std::exchange(unreplicated_, {});
-  for (const auto& one : waiting) {
-    const Partition* partition = image_->partition(one->topic, one->index);
-    const bool leads = partition != nullptr && partition->leader == id_ && partition->epoch == one->epoch;
-    if (leads && (isDeposed(one->topic, one->index) || partition->log->highWatermark() < one->end)) {
-      unreplicated_.push_back(one);
+  for (const auto& batch : waiting) {
+    const Partition* partition = image_->partition(batch->topic, batch->index);
+    const bool leads = partition != nullptr && partition->leader == id_ && partition->epoch == batch->epoch;
+    if (leads && (isDeposed(batch->topic, batch->index) || partition->log->highWatermark() < batch->end)) {
+      unreplicated_.push_back(batch);
       continue;
     }
     if (!leads)
-      one->result().errorCode = ErrorCode::NotLeaderOrFollower;
-    else if (once(condition.errorOnceIn))
-      one->result().errorCode = ErrorCode::NotEnoughReplicasAfterAppend;
-    if (one->result().errorCode != ErrorCode::None) one->result().baseOffset = -1;
-    finish(*one->of);
+      batch->result().errorCode = ErrorCode::NotLeaderOrFollower;
+    else if (onceIn(condition.errorOnceIn))
+      batch->result().errorCode = ErrorCode::NotEnoughReplicasAfterAppend;
+    if (batch->result().errorCode != ErrorCode::None) batch->result().baseOffset = -1;
+    finish(*batch->produce);
   }
 }
 

@@ -1,4 +1,4 @@
-#pragma once
+#pragma onceIn
 // A request that is waiting for its response.
 
 #include <functional>

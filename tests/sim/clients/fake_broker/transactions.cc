@@ -27,8 +27,8 @@ protocol::TxnOffsetCommitResponse responseTo(const protocol::TxnOffsetCommitRequ
   for (const auto& topic : request.topics) {
     auto& out = response.topics.emplace_back();
     out.name = topic.name;
-    for (const auto& one : topic.partitions)
-      out.partitions.push_back({.partitionIndex = one.partitionIndex, .errorCode = error});
+    for (const auto& partition : topic.partitions)
+      out.partitions.push_back({.partitionIndex = partition.partitionIndex, .errorCode = error});
   }
   return response;
 }
@@ -36,7 +36,7 @@ protocol::TxnOffsetCommitResponse responseTo(const protocol::TxnOffsetCommitRequ
 }  // namespace
 
 void Broker::onTransactionRequest(const RequestPtr& request) {
-  const ErrorCode error = coordinates(request->api());
+  const ErrorCode error = coordinatorError(request->api());
   const auto respondTo = [&](const auto& body) {
     if (!body) return request->from()->reset(body.error().message());
     this->respond(request, responseTo(*body, error));

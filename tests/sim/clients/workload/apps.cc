@@ -7,7 +7,7 @@ namespace {
 
 /// Picks one of the values. The last in the list is the usual setting.
 void choose(Draw& draw, App& app, const char* key, std::initializer_list<const char*> values) {
-  app.config[key] = {draw.one(values), values.end()[-1]};
+  app.config[key] = {draw.oneOf(values), values.end()[-1]};
 }
 
 void configureClient(Draw& draw, App& app) {
@@ -24,7 +24,7 @@ void configureClient(Draw& draw, App& app) {
 
 void configureWriter(Draw& draw, App& app) {
   choose(draw, app, "acks", {"0", "1", "all", "all", "all"});
-  const bool isIdempotent = app.has("acks", "all") && !draw.once(4);
+  const bool isIdempotent = app.has("acks", "all") && !draw.onceIn(4);
   app.config["enable.idempotence"] = {isIdempotent ? "true" : "false", isIdempotent ? "true" : "false"};
   choose(draw, app, "max.in.flight.requests.per.connection", {"1", "2", "5", "5"});
   choose(draw, app, "linger.ms", {"0", "0", "100", "1000", "5", "5"});
@@ -32,7 +32,7 @@ void configureWriter(Draw& draw, App& app) {
   choose(draw, app, "buffer.memory", {"20000", "100000", "33554432", "33554432"});
   choose(draw, app, "max.block.ms", {"100", "3000", "9223372036854775807", "60000", "60000"});
   choose(draw, app, "delivery.timeout.ms", {"5000", "10000", "120000"});
-  if (draw.once(3)) {  // the minimum, so that many faults expire records
+  if (draw.onceIn(3)) {  // the minimum, so that many faults expire records
     const Millis least = app.time("linger.ms") + app.time("request.timeout.ms");
     app.config["delivery.timeout.ms"].value = std::to_string(least.count());
   }
@@ -76,26 +76,26 @@ void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name) {
   if (kind == AppKind::Member) configureMember(draw, app);
   if (kind == AppKind::Member && plan.isCooperative)
     app.config["partition.assignment.strategy"] = {"cooperative-sticky", "cooperative-sticky"};
-  if (plan.hasRacks) app.config["client.rack"] = {std::to_string(draw.from(1, plan.brokers)), ""};
+  if (plan.hasRacks) app.config["client.rack"] = {std::to_string(draw.between(1, plan.brokers)), ""};
 }
 
 }  // namespace
 
 void addApps(Draw& draw, Plan& plan) {
-  const int writers = draw.from(1, 2);
-  const int readers = draw.one({0, 1, 1, 2});
-  const int members = draw.one({0, 0, 0, 1, 2, 3});
+  const int writers = draw.between(1, 2);
+  const int readers = draw.oneOf({0, 1, 1, 2});
+  const int members = draw.oneOf({0, 0, 0, 1, 2, 3});
   for (int i = 1; i <= writers; ++i) addApp(draw, plan, AppKind::Writer, "writer-" + std::to_string(i));
   for (int i = 1; i <= readers; ++i) addApp(draw, plan, AppKind::Reader, "reader-" + std::to_string(i));
   for (int i = 1; i <= members; ++i) addApp(draw, plan, AppKind::Member, "member-" + std::to_string(i));
-  if (draw.once(5)) addApp(draw, plan, AppKind::Manager, "manager");
+  if (draw.onceIn(5)) addApp(draw, plan, AppKind::Admin, "manager");
 }
 
 void addProcessors(Draw& draw, Plan& plan) {
   plan.hasProcessors = true;
   std::erase_if(plan.apps, [](const App& app) { return app.kind != AppKind::Writer; });
-  std::erase_if(plan.faults, [](const Fault& one) { return one.kind == FaultKind::Recreate; });
-  for (int i = draw.from(1, 3); i > 0; --i) {
+  std::erase_if(plan.faults, [](const Fault& fault) { return fault.kind == FaultKind::Recreate; });
+  for (int i = draw.between(1, 3); i > 0; --i) {
     addApp(draw, plan, AppKind::Member, "processor-" + std::to_string(i));  // for a member's settings
     plan.apps.back().kind = AppKind::Processor;
     plan.apps.back().config.erase("enable.auto.commit");

@@ -6,7 +6,7 @@
 
 namespace klamm::sim {
 
-/// Adds one or two writers, up to two readers, up to three group members and, rarely, a manager.
+/// Adds one or two writers, up to two readers, up to three group members and, rarely, an admin client.
 void addApps(Draw& draw, Plan& plan);
 /// Replaces everything but the writers with a group of processors.
 void addProcessors(Draw& draw, Plan& plan);

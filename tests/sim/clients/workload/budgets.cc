@@ -11,7 +11,7 @@ namespace {
 /// limit.
 std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_t to) {
   const auto& batches = log.batches();
-  const auto hasBegun = [from](const PartitionLog::Batch& one) { return one.header.baseOffset <= from; };
+  const auto hasBegun = [from](const PartitionLog::Batch& batch) { return batch.header.baseOffset <= from; };
   std::size_t bytes = 0;
   auto at = std::partition_point(batches.begin(), batches.end(), hasBegun);
   for (; at != batches.end() && at->header.lastOffset() < to; ++at) bytes += at->bytes.size();
@@ -24,7 +24,7 @@ std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_
 SendBudget::SendBudget(Context& context, const App& app)
     : context_(context), app_(app), limit_(app.compresses() ? SIZE_MAX : app.bytes("buffer.memory")) {}
 
-void SendBudget::hold(Sent& sent, bool mayLackRoom) {
+void SendBudget::hold(SentRecord& sent, bool mayLackRoom) {
   sent.isHeld = true;
   if (mayLackRoom) return;
   counted_.insert(&sent);
@@ -37,7 +37,7 @@ void SendBudget::hold(Sent& sent, bool mayLackRoom) {
   });
 }
 
-void SendBudget::release(const Sent& sent) noexcept {
+void SendBudget::release(const SentRecord& sent) noexcept {
   if (counted_.erase(&sent) != 0) *held_ -= sent.value.size();
 }
 
@@ -55,9 +55,9 @@ void checkFetchBudget(Context& context, const App& reader, const FetchSession& s
   auto& furthest = context.history.furthest[reader.name];
   std::size_t all = 0;
   std::size_t maximum = 0;
-  for (const FetchSession::Partition& one : session.partitions) {
-    const PartitionLog& log = *topic.partitions[static_cast<std::size_t>(one.requested.partition)].log;
-    const std::size_t bytes = bytesBetween(log, furthest[one.requested.partition], one.requested.fetchOffset);
+  for (const FetchSession::Partition& fetched : session.partitions) {
+    const PartitionLog& log = *topic.partitions[static_cast<std::size_t>(fetched.requested.partition)].log;
+    const std::size_t bytes = bytesBetween(log, furthest[fetched.requested.partition], fetched.requested.fetchOffset);
     all += bytes;
     maximum = std::max(maximum, bytes);
   }

@@ -12,14 +12,14 @@ class SendBudget {
  public:
   SendBudget(Context& context, const App& app);
   /// Called when send() returns before the record has a result. One that may still wait for room is not counted.
-  void hold(Sent& sent, bool mayLackRoom);
-  void release(const Sent& sent) noexcept;
+  void hold(SentRecord& sent, bool mayLackRoom);
+  void release(const SentRecord& sent) noexcept;
 
  private:
   Context& context_;
   const App& app_;
   const std::size_t limit_;
-  std::set<const Sent*> counted_;
+  std::set<const SentRecord*> counted_;
   std::shared_ptr<std::size_t> held_ = std::make_shared<std::size_t>(0);  ///< bytes
 };
 

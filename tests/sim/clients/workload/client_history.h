@@ -19,7 +19,7 @@
 namespace klamm::sim {
 
 /// A record that an application sent, and its result.
-struct Sent {
+struct SentRecord {
   const App* app = nullptr;
   std::string writer = {};  ///< the application's name, or that of its second thread
   int number = 0;
@@ -42,23 +42,23 @@ struct Sent {
 };
 
 /// A record that a consumer has returned.
-struct Returned {
+struct ReturnedRecord {
   const App* app = nullptr;
   std::int32_t partition = -1;
   std::int64_t offset = -1;
-  const Sent* sent = nullptr;  ///< null if it was never sent
+  const SentRecord* sent = nullptr;  ///< null if it was never sent
 };
 
 /// Threading: only the simulation's thread.
 struct ClientHistory {
-  std::deque<Sent> sent = {};
-  std::vector<Returned> returned = {};
+  std::deque<SentRecord> sent = {};
+  std::vector<ReturnedRecord> returned = {};
   std::vector<Buffer> frames = {};  ///< everything that the clients' kernels accepted; only in runs with acks=0
   /// The offset after the furthest record returned, keyed by reader and partition.
   std::map<std::string, std::map<std::int32_t, std::int64_t>> furthest = {};
 
   /// Returns the record that has exactly this value, or null. A value begins with the index of its record.
-  [[nodiscard]] Sent* find(std::string_view value) {
+  [[nodiscard]] SentRecord* find(std::string_view value) {
     std::size_t index = sent.size();
     std::from_chars(value.data(), value.data() + value.size(), index);
     return index < sent.size() && sent[index].value == value ? &sent[index] : nullptr;

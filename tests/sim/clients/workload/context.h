@@ -16,7 +16,7 @@ struct Context {
   const Plan& plan;
   World& world;
   Cluster& cluster;
-  const Millis calmAt = plan.calmAt();
+  const Millis faultFreeAt = plan.faultFreeAt();
   const Millis healthyAt = plan.healthyAt();
   ClientHistory history = {};
   int activeWriters = 0;

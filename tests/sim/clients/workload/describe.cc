@@ -9,7 +9,7 @@ std::vector<std::string> describe(const Plan& plan) {
       "{} brokers, {} partitions{}{}, threads give way once in {} locks; faults end after {} ms, recovery takes {} "
       "ms",
       plan.brokers, plan.partitions, plan.hasRacks ? ", racks" : "", plan.hasSessions ? "" : ", no fetch sessions",
-      plan.yieldOnceIn, plan.calmAt().count(), plan.recovery().count())};
+      plan.yieldOnceIn, plan.faultFreeAt().count(), plan.recovery().count())};
   if (plan.hasFloods) lines.push_back(fmt::format("floods; max.message.bytes={}", plan.maxMessageBytes));
   for (const App& app : plan.apps) {
     std::string& line = lines.emplace_back(app.name);

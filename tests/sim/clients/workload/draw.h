@@ -13,14 +13,14 @@ namespace klamm::sim {
 class Draw {
  public:
   explicit Draw(std::uint64_t seed) : random_(seededRandom(seed)) {}
-  [[nodiscard]] bool once(std::uint64_t in) { return random_->below(in) == 0; }
-  [[nodiscard]] int from(int minimum, int maximum) {
+  [[nodiscard]] bool onceIn(std::uint64_t times) { return random_->below(times) == 0; }
+  [[nodiscard]] int between(int minimum, int maximum) {
     return minimum + static_cast<int>(random_->below(static_cast<std::uint64_t>(maximum - minimum) + 1));
   }
-  [[nodiscard]] Millis time(int minimum, int maximum) { return Millis(from(minimum, maximum)); }
+  [[nodiscard]] Millis time(int minimum, int maximum) { return Millis(between(minimum, maximum)); }
   template <class T>
-  [[nodiscard]] T one(std::initializer_list<T> of) {
-    return of.begin()[random_->below(of.size())];
+  [[nodiscard]] T oneOf(std::initializer_list<T> choices) {
+    return choices.begin()[random_->below(choices.size())];
   }
   [[nodiscard]] std::uint64_t nextSeed() { return random_->next(); }
 

@@ -37,7 +37,7 @@ void moveSome(Cluster& cluster, std::uint64_t bits) {
 void rejectRetry(Context& context, const Fault& fault) {
   context.cluster.onAccepted = [&context, &fault, draw = std::make_shared<Draw>(fault.seed), isDone = false](
                                    const Request& request, std::int32_t partition, std::size_t bytes) mutable {
-    if (isDone || bytes <= fault.limit || draw->once(2)) return;
+    if (isDone || bytes <= fault.limit || draw->onceIn(2)) return;
     isDone = true;
     Cluster& cluster = context.cluster;
     const auto soon = [&] {
@@ -45,11 +45,11 @@ void rejectRetry(Context& context, const Fault& fault) {
     };
     cluster.setMaxMessageBytes(Context::kTopic, fault.limit);
     // The broker may first store the batches that follow.
-    context.world.in(std::chrono::microseconds(draw->one({0, 0, 500})),
+    context.world.in(std::chrono::microseconds(draw->oneOf({0, 0, 500})),
                      [from = request.from()] { from->reset("Connection reset by peer"); });
-    const TimePoint stalledUntil = draw->once(3) ? context.world.now() : soon();
+    const TimePoint stalledUntil = draw->onceIn(3) ? context.world.now() : soon();
     cluster.stallReplication(stalledUntil);
-    if (draw->once(3)) return;
+    if (draw->onceIn(3)) return;
     context.world.at(std::min(stalledUntil, soon()),
                      [&cluster, partition] { cluster.moveLeader(Context::kTopic, partition); });
   };

@@ -25,7 +25,7 @@ std::uint64_t GroupHistory::beginCommit(std::int32_t partition, std::int64_t off
   return number;
 }
 
-void GroupHistory::stored(const CommitSeen& commit) {
+void GroupHistory::stored(const ObservedCommit& commit) {
   if (context_.plan.has(FaultKind::Recreate)) return;  // offsets restart at 0
   Partition& state = partitions_[commit.partition];
   if (const char* invariant = violationOf(state, commit))
@@ -36,9 +36,9 @@ void GroupHistory::stored(const CommitSeen& commit) {
   state.isLastAbandoned = !commit.connection->isOpen();
 }
 
-const char* GroupHistory::violationOf(const Partition& state, const CommitSeen& commit) const {
+const char* GroupHistory::violationOf(const Partition& state, const ObservedCommit& commit) const {
   if (commit.offset > state.reached) return "an offset is committed past what was returned";
-  const CommitSeen& last = state.last;
+  const ObservedCommit& last = state.last;
   const bool isAutomatic = commit.metadata.empty();
   if (!isAutomatic) {
     const std::int32_t madeIn = state.commits.at(std::stoull(commit.metadata)).generation;

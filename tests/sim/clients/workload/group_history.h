@@ -21,7 +21,7 @@ struct CommitCall {
 class GroupHistory {
  public:
   explicit GroupHistory(Context& context) : context_(context) {
-    context_.cluster.onCommit = [this](const CommitSeen& commit) { stored(commit); };
+    context_.cluster.onCommit = [this](const ObservedCommit& commit) { stored(commit); };
     context_.cluster.onSeeksCoordinator = [this](const Request& request) { seeksCoordinator(request); };
   }
 
@@ -44,13 +44,13 @@ class GroupHistory {
     std::int64_t reached = 0;
     std::int32_t assignedIn = -1;  ///< the latest generation in which a member gained it
     std::map<std::uint64_t, CommitCall> commits = {};
-    CommitSeen last = {};          ///< the last stored commit
+    ObservedCommit last = {};      ///< the last stored commit
     bool isLastAbandoned = false;  ///< it came from a connection that was closed by then
   };
   /// Called when the coordinator stores an offset.
-  void stored(const CommitSeen& commit);
+  void stored(const ObservedCommit& commit);
   /// Returns the invariant that this commit violates, or null.
-  [[nodiscard]] const char* violationOf(const Partition& state, const CommitSeen& commit) const;
+  [[nodiscard]] const char* violationOf(const Partition& state, const ObservedCommit& commit) const;
   void seeksCoordinator(const Request& request);
 
   Context& context_;

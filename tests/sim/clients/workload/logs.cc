@@ -10,20 +10,20 @@ namespace {
 constexpr std::size_t kByteLimit = std::size_t{64} << 20;
 
 /// The records of a partition by offset; null for one that nobody has sent.
-using Records = std::vector<Sent*>;
+using Records = std::vector<SentRecord*>;
 
 void addRecords(ClientHistory& history, const Buffer& batch, Records& to) {
   auto reader = record::RecordBatchView::parse(batch)->records(kByteLimit);
   for (record::RecordView record; reader->next(record);) to.push_back(history.find(asText(*record.value)));
 }
 
-void mark(const Records& records, bool Sent::* flag) {
-  for (Sent* sent : records) {
+void mark(const Records& records, bool SentRecord::* flag) {
+  for (SentRecord* sent : records) {
     if (sent != nullptr) sent->*flag = true;
   }
 }
 
-const Sent* recordAt(const std::vector<Records>& logs, std::int32_t partition, std::int64_t offset) {
+const SentRecord* recordAt(const std::vector<Records>& logs, std::int32_t partition, std::int64_t offset) {
   const Records& log = logs.at(static_cast<std::size_t>(partition));
   return offset < std::ssize(log) ? log[static_cast<std::size_t>(offset)] : nullptr;
 }
@@ -31,22 +31,22 @@ const Sent* recordAt(const std::vector<Records>& logs, std::int32_t partition, s
 bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true"); }
 
 /// Returns true if no request with this record can fail, unless its batch has grown past the topic's limit.
-bool isUndisturbed(const Plan& plan, const Sent& sent) {
-  const auto isHarmless = [](const Fault& one) { return one.kind == FaultKind::LowerLimit; };
+bool isUndisturbed(const Plan& plan, const SentRecord& sent) {
+  const auto isHarmless = [](const Fault& fault) { return fault.kind == FaultKind::LowerLimit; };
   return sent.at - World::kStart >= plan.brokersLearnWithin && !plan.mayRejectSmallBatchOf(*sent.app) &&
          std::all_of(plan.faults.begin(), plan.faults.end(), isHarmless);
 }
 
 /// Without idempotence, only acknowledged records keep their order. A broker may handle a broken connection's remaining
 /// requests after those of the next connection.
-bool keepsOrder(const Sent& sent) {
+bool keepsOrder(const SentRecord& sent) {
   const App& app = *sent.app;
   const bool isAcknowledged = !sent.error && !app.has("acks", "0");
   return isIdempotent(app) || (isAcknowledged && app.has("max.in.flight.requests.per.connection", "1"));
 }
 
 /// Returns the invariant that a log's next record violates, or null. `last` has the highest number of each writer.
-const char* violationOfNext(const Plan& plan, Sent* sent, std::map<std::string, int>& last) {
+const char* violationOfNext(const Plan& plan, SentRecord* sent, std::map<std::string, int>& last) {
   if (sent == nullptr) return "a record was invented";
   if (sent->isRejected) return "a record that send() rejected was written";
   if (std::exchange(sent->isInLog, true)) {
@@ -61,7 +61,7 @@ const char* violationOfNext(const Plan& plan, Sent* sent, std::map<std::string, 
 
 /// The producer believed that such a batch was not written, and may have resent it under a new epoch, as Java does.
 bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
-  const auto isBefore = [offset](const PartitionLog::Batch& one) { return one.header.lastOffset() < offset; };
+  const auto isBefore = [offset](const PartitionLog::Batch& stored) { return stored.header.lastOffset() < offset; };
   return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
 }
 
@@ -75,7 +75,7 @@ void markRepeatable(const PartitionLog& stored, const Records& log) {
     const std::pair epoch(batch.header.producerId, batch.header.producerEpoch);
     const bool isGrown = records.front()->app->growsBatches() && batch.bytes.size() > kDefaultBatchSize;
     if (!isGrown && stored.wasTooLarge(batch)) abandoned.insert(epoch);
-    if (abandoned.contains(epoch)) mark(records, &Sent::mayRepeat);
+    if (abandoned.contains(epoch)) mark(records, &SentRecord::mayRepeat);
   }
 }
 
@@ -104,19 +104,19 @@ void readFrames(ClientHistory& history) {
       for (const auto& partition : topic.partitionData) addRecords(history, partition.records->buffer(), records);
     }
   }
-  mark(records, &Sent::hasLeftClient);
+  mark(records, &SentRecord::hasLeftClient);
 }
 
 /// Without acks=all, a leader change may lose unreplicated records. With acks=0, a record succeeds once the kernel
 /// has it, even if the connection then breaks or the broker rejects the record.
-bool mayBeLost(Context& context, const Sent& sent) {
+bool mayBeLost(Context& context, const SentRecord& sent) {
   if (sent.app->has("acks", "all")) return false;
   if (sent.isLostWithLeader) return true;
   if (sent.app->has("acks", "1")) return false;
-  const auto concernsLeaders = [](const Fault& one) {
+  const auto concernsLeaders = [](const Fault& fault) {
     using enum FaultKind;
     constexpr FaultKind kHarmless[] = {MoveCoordinator, NoMemory, LowerLimit, SlowLink, CutLink, Throttle};
-    return std::ranges::find(kHarmless, one.kind) == std::end(kHarmless);
+    return std::ranges::find(kHarmless, fault.kind) == std::end(kHarmless);
   };
   const auto& faults = context.plan.faults;
   const bool isEarly = sent.at - World::kStart < context.plan.brokersLearnWithin;
@@ -126,7 +126,7 @@ bool mayBeLost(Context& context, const Sent& sent) {
 }
 
 void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
-  for (const Sent& sent : context.history.sent) {
+  for (const SentRecord& sent : context.history.sent) {
     if (sent.results == 0) {
       context.reportViolation("a record has no result", sent.name());
       return;
@@ -143,8 +143,8 @@ void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
 
 /// The new topic must contain everything that was sent after recovery.
 void checkNewTopic(Context& context, const std::vector<Records>& logs) {
-  for (const Records& log : logs) mark(log, &Sent::isInLog);
-  for (const Sent& sent : context.history.sent) {
+  for (const Records& log : logs) mark(log, &SentRecord::isInLog);
+  for (const SentRecord& sent : context.history.sent) {
     if (!sent.error && sent.at - World::kStart > context.healthyAt && !sent.isInLog &&
         !context.plan.hidesDeadLeaderFrom(*sent.app)) {
       context.reportViolation("a record is not in the topic that was created again", sent.name());
@@ -154,10 +154,11 @@ void checkNewTopic(Context& context, const std::vector<Records>& logs) {
 }
 
 void checkReturned(Context& context, const std::vector<Records>& logs) {
-  for (const Returned& one : context.history.returned) {
-    if (one.sent == nullptr || recordAt(logs, one.partition, one.offset) != one.sent) {
-      context.reportViolation("a consumer returned what is not in the log",
-                              fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
+  for (const ReturnedRecord& returned : context.history.returned) {
+    if (returned.sent == nullptr || recordAt(logs, returned.partition, returned.offset) != returned.sent) {
+      context.reportViolation(
+          "a consumer returned what is not in the log",
+          fmt::format("{}: offset {} of partition {}", returned.app->name, returned.offset, returned.partition));
       return;
     }
   }
@@ -177,7 +178,7 @@ void checkLogs(Context& context) {
     checkNewTopic(context, logs);  // the first logs are gone
     return;
   }
-  mark(lost, &Sent::isLostWithLeader);
+  mark(lost, &SentRecord::isLostWithLeader);
   for (std::size_t i = 0; i < logs.size(); ++i) checkLog(context, i, logs[i]);
   if (!context.isOver()) checkAcknowledged(context, logs);
   if (!context.isOver()) checkReturned(context, logs);

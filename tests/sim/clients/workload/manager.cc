@@ -9,18 +9,18 @@ constexpr Millis kTimeout{3000};
 
 }  // namespace
 
-void Manager::run() {
+void AdminApp::run() {
   context_.world.sleep(app_.begins);
   Admin admin(configOf(context_, app_));
   for (int i = 0; context_.activeWriters > 0 && !context_.isOver(); ++i) {
-    manageOne(admin, "extra-" + std::to_string(i));
+    manageTopic(admin, "extra-" + std::to_string(i));
     context_.world.sleep(Millis(random_->below(500)));
   }
   context_.within(app_.time("request.timeout.ms"), app_.name, "close()", [&] { admin.close(); });
 }
 
 template <class T>
-bool Manager::succeeds(const std::string& call, T future) {
+bool AdminApp::succeeds(const std::string& call, T future) {
   const Millis begun = context_.world.sinceStart();
   const Duration began = context_.awake();
   // Waiting on a future would block the OS thread, and with it the whole simulation.
@@ -42,7 +42,7 @@ bool Manager::succeeds(const std::string& call, T future) {
   }
 }
 
-void Manager::manageOne(Admin& admin, const std::string& topic) {
+void AdminApp::manageTopic(Admin& admin, const std::string& topic) {
   const NewTopic wanted{.name = topic, .partitions = 2, .replicationFactor = 1};
   if (!succeeds("createTopics()", admin.createTopics({wanted}, {.timeout = kTimeout}).all)) return;
   if (context_.cluster.image().topic(topic) == nullptr) {

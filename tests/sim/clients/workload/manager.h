@@ -12,13 +12,13 @@
 namespace klamm::sim {
 
 /// Creates, expands, describes and deletes its own topics while the writers run. Threading: one simulated thread.
-class Manager {
+class AdminApp {
  public:
-  Manager(Context& context, const App& app) : context_(context), app_(app), random_(seededRandom(app.seed)) {}
+  AdminApp(Context& context, const App& app) : context_(context), app_(app), random_(seededRandom(app.seed)) {}
   void run();
 
  private:
-  void manageOne(Admin& admin, const std::string& topic);
+  void manageTopic(Admin& admin, const std::string& topic);
   /// Waits for the result and returns true on success. Errors are allowed only during faults.
   template <class T>
   bool succeeds(const std::string& call, T future);

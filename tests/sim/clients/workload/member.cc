@@ -10,7 +10,8 @@ namespace {
 
 std::string listOf(const TopicPartitions& partitions) {
   std::string list;
-  for (const TopicPartition& one : partitions) list += fmt::format("{}{}", list.empty() ? "" : ", ", one.partition);
+  for (const TopicPartition& topicPartition : partitions)
+    list += fmt::format("{}{}", list.empty() ? "" : ", ", topicPartition.partition);
   return list.empty() ? "none" : list;
 }
 
@@ -55,7 +56,7 @@ std::int32_t Member::behind() const {
   return group_.behind();
 }
 
-bool Member::isCalm() const { return context_.world.sinceStart() > context_.calmAt; }
+bool Member::isFaultFree() const { return context_.world.sinceStart() > context_.faultFreeAt; }
 
 void Member::live(Consumer& consumer, Wakeups& wakeups) {
   while (!context_.isOver() && !isDone()) {
@@ -64,7 +65,7 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
       if (std::exchange(wasWoken_, false)) commit(consumer);  // like an application that is shutting down
       pollOnce(consumer);
       if (random_->below(4) == 0) {
-        if (!isCalm() && random_->below(4) == 0)
+        if (!isFaultFree() && random_->below(4) == 0)
           wakeups.in(Millis(random_->below(20)));  // in the middle of a commitSync()
         commit(consumer);
       }
@@ -91,7 +92,7 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
 
 void Member::suspend() {
   const Millis time = app_.time("max.poll.interval.ms") + Context::kSlack + Millis(random_->below(1000));
-  if (context_.world.sinceStart() + time > context_.calmAt) return;
+  if (context_.world.sinceStart() + time > context_.faultFreeAt) return;
   context_.world.trace().logEvent("the clients' computer sleeps for {} ms", time.count());
   context_.world.suspend(time);
 }
@@ -159,7 +160,7 @@ Member::Commit Member::beginCommit(Consumer& consumer) {
 
 void Member::commit(Consumer& consumer) {
   if (next_.empty()) return;
-  if (app_.commitsWithShortTimeout() && !isCalm()) {
+  if (app_.commitsWithShortTimeout() && !isFaultFree()) {
     commitWithShortTimeout(consumer);
     return;
   }
@@ -240,9 +241,10 @@ void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
     longestPause_ = {};
   else if (!context_.plan.isCooperative)
     context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
-  for (const TopicPartition& one : partitions) {
-    if (!owned_.insert(one.partition).second) context_.reportViolation("a partition is assigned twice", app_.name);
-    group_.assigned(one.partition, (**loop_).groupMetadata().generationId);
+  for (const TopicPartition& topicPartition : partitions) {
+    if (!owned_.insert(topicPartition.partition).second)
+      context_.reportViolation("a partition is assigned twice", app_.name);
+    group_.assigned(topicPartition.partition, (**loop_).groupMetadata().generationId);
   }
 }
 
@@ -265,17 +267,17 @@ bool Member::isKept() const {
   return app_.time("session.timeout.ms") > Millis(2000) && longestPause_ < app_.time("max.poll.interval.ms") / 2 &&
          std::all_of(
              faults.begin(), faults.end(),
-             [](const Fault& one) {
-               return one.kind == FaultKind::MoveCoordinator || one.kind == FaultKind::MoveLeaders;
+             [](const Fault& fault) {
+               return fault.kind == FaultKind::MoveCoordinator || fault.kind == FaultKind::MoveLeaders;
              });
 }
 
 void Member::giveUp(const TopicPartitions& partitions, const char* call, bool mayKeepSome) {
   context_.world.trace().logEvent("{} {} partitions {}", app_.name, call, listOf(partitions));
   bool wasOwned = true;
-  for (const TopicPartition& one : partitions) {
-    wasOwned = owned_.erase(one.partition) == 1 && wasOwned;
-    next_.erase(one.partition);
+  for (const TopicPartition& topicPartition : partitions) {
+    wasOwned = owned_.erase(topicPartition.partition) == 1 && wasOwned;
+    next_.erase(topicPartition.partition);
   }
   if (!wasOwned || (!mayKeepSome && !owned_.empty()))
     context_.reportViolation("the revoked partitions differ from the assigned ones", app_.name);

@@ -54,7 +54,7 @@ class Member final : public RebalanceListener {
   /// it.
   [[nodiscard]] std::int32_t behind() const;
   [[nodiscard]] bool isDone() const;
-  [[nodiscard]] bool isCalm() const;
+  [[nodiscard]] bool isFaultFree() const;
   /// Returns whether the member has gone long enough without polling to lose its partitions.
   [[nodiscard]] bool wasSilent() const;
   [[nodiscard]] bool isKept() const;

@@ -15,9 +15,9 @@ namespace klamm::sim {
 namespace {
 
 /// Knows since when each client has been waiting for the frozen broker. Threading: only the simulation's thread.
-class FrozenWatch : public std::enable_shared_from_this<FrozenWatch> {
+class FrozenBrokerMonitor : public std::enable_shared_from_this<FrozenBrokerMonitor> {
  public:
-  FrozenWatch(Context& context, Broker& frozen) : context_(context), frozen_(frozen) {}
+  FrozenBrokerMonitor(Context& context, Broker& frozen) : context_(context), frozen_(frozen) {}
 
   void look() {
     for (const App& app : context_.plan.apps) {
@@ -54,9 +54,9 @@ void addNodeFaults(Draw& draw, Plan& plan) {
   using enum FaultKind;
   plan.hasNodeFaults = true;
   std::erase_if(plan.apps, [](const App& app) { return app.kind == AppKind::Member; });
-  Fault fault{.kind = draw.one({FailHandshakes, DenyWrites, SwapAddresses, Freeze}), .seed = draw.nextSeed()};
+  Fault fault{.kind = draw.oneOf({FailHandshakes, DenyWrites, SwapAddresses, Freeze}), .seed = draw.nextSeed()};
   if (fault.kind == FailHandshakes || fault.kind == DenyWrites) {
-    fault.at = draw.once(2) ? draw.time(0, 200) : draw.time(200, 1500);
+    fault.at = draw.onceIn(2) ? draw.time(0, 200) : draw.time(200, 1500);
     fault.lasts = draw.time(100, 3000);
   } else {
     plan.brokers = std::max(plan.brokers, 3);
@@ -70,7 +70,7 @@ void watchFrozenBroker(Context& context) {
   const Plan& plan = context.plan;
   if (!plan.hasNodeFaults || !plan.has(FaultKind::Freeze)) return;
   const Fault& freeze = plan.faults.front();
-  const auto watch = std::make_shared<FrozenWatch>(context, context.cluster.broker(plan.brokerOf(freeze)));
+  const auto watch = std::make_shared<FrozenBrokerMonitor>(context, context.cluster.broker(plan.brokerOf(freeze)));
   context.world.in(freeze.at + Millis(1), [watch] { watch->look(); });
   context.cluster.onRequest = [watch, &plan](const Request& request) {
     if (request.api() != protocol::ApiKey::Metadata) return;
@@ -83,7 +83,7 @@ void watchFrozenBroker(Context& context) {
 void checkRefusedRecords(Context& context) {
   // Until a record has been delivered, a send() may still need the topic's metadata, and then reports the handshake.
   std::map<const App*, TimePoint> deliveredAt;
-  for (const Sent& sent : context.history.sent) {
+  for (const SentRecord& sent : context.history.sent) {
     if (!sent.error) deliveredAt.try_emplace(sent.app, sent.resultAt);
     const auto first = deliveredAt.find(sent.app);
     if (client::isAuthenticationFailure(sent.error) && first != deliveredAt.end() && first->second < sent.resultAt) {

@@ -9,36 +9,36 @@
 namespace klamm::sim {
 namespace {
 
-bool endsBroker(const Fault& one) {
-  return one.kind == FaultKind::Crash || one.kind == FaultKind::LosePower || one.kind == FaultKind::Freeze;
+bool endsBroker(const Fault& fault) {
+  return fault.kind == FaultKind::Crash || fault.kind == FaultKind::LosePower || fault.kind == FaultKind::Freeze;
 }
 
 void addFaults(Draw& draw, Plan& plan) {
-  const auto anyKind = [&] { return static_cast<FaultKind>(draw.from(0, kCommonFaultKinds - 1)); };
+  const auto anyKind = [&] { return static_cast<FaultKind>(draw.between(0, kCommonFaultKinds - 1)); };
   const FaultKind kinds[] = {anyKind(), anyKind()};
-  const int count = draw.from(0, 4);
+  const int count = draw.between(0, 4);
   for (int i = 0; i < count; ++i) {
     Fault& fault = plan.faults.emplace_back();
-    fault.kind = kinds[draw.from(0, 1)];
+    fault.kind = kinds[draw.between(0, 1)];
     fault.at = draw.time(300, 2500);
-    fault.lasts = draw.once(3) ? draw.time(1, 100) : draw.time(100, draw.once(4) ? 4000 : 1500);
+    fault.lasts = draw.onceIn(3) ? draw.time(1, 100) : draw.time(100, draw.onceIn(4) ? 4000 : 1500);
     fault.seed = draw.nextSeed();
   }
   std::sort(plan.faults.begin(), plan.faults.end(), [](const Fault& a, const Fault& b) { return a.at < b.at; });
   const auto gone = std::find_if(plan.faults.begin(), plan.faults.end(), endsBroker);
-  if (gone != plan.faults.end() && plan.brokers >= 3 && draw.once(3)) gone->isForever = true;
+  if (gone != plan.faults.end() && plan.brokers >= 3 && draw.onceIn(3)) gone->isForever = true;
 }
 
 /// Returns a max.message.bytes that any single record fits into.
 std::size_t anyLimit(Draw& draw) {
   constexpr int base = kDefaultBatchSize;
-  return static_cast<std::size_t>(draw.one(
-      {draw.from(4096, base), base, draw.from(base, 60'000), draw.from(base, 60'000), draw.from(60'000, 300'000)}));
+  return static_cast<std::size_t>(draw.oneOf({draw.between(4096, base), base, draw.between(base, 60'000),
+                                              draw.between(base, 60'000), draw.between(60'000, 300'000)}));
 }
 
 void configureForFloods(Draw& draw, const Plan& plan, App& writer) {
-  writer.config["batch.size"].value = draw.once(6) ? std::to_string(kDefaultBatchSize) : "";
-  if (!draw.once(4)) writer.config["buffer.memory"].value = writer.config["buffer.memory"].usual;
+  writer.config["batch.size"].value = draw.onceIn(6) ? std::to_string(kDefaultBatchSize) : "";
+  if (!draw.onceIn(4)) writer.config["buffer.memory"].value = writer.config["buffer.memory"].usual;
   if (!writer.has("acks", "0")) return;
   // Such a writer never learns the limit, so it would lose records and connections until the end.
   writer.config["compression.type"].value = "none";
@@ -57,14 +57,14 @@ void favourBacklogs(Plan& plan) {
 
 void addFloods(Draw& draw, Plan& plan) {
   plan.hasFloods = true;
-  if (draw.once(3)) plan.maxMessageBytes = anyLimit(draw);
-  std::erase_if(plan.apps, [](const App& app) { return app.kind == AppKind::Member || app.kind == AppKind::Manager; });
+  if (draw.onceIn(3)) plan.maxMessageBytes = anyLimit(draw);
+  std::erase_if(plan.apps, [](const App& app) { return app.kind == AppKind::Member || app.kind == AppKind::Admin; });
   for (App& app : plan.apps) {
     if (app.kind == AppKind::Writer) configureForFloods(draw, plan, app);
   }
-  if (draw.once(2)) plan.faults.clear();
-  const FaultKind kind = draw.once(3) ? FaultKind::LowerLimit : FaultKind::RejectRetry;
-  for (int count = draw.one({0, 1, 1, 1, 2, 2}); count > 0; --count) {
+  if (draw.onceIn(2)) plan.faults.clear();
+  const FaultKind kind = draw.onceIn(3) ? FaultKind::LowerLimit : FaultKind::RejectRetry;
+  for (int count = draw.oneOf({0, 1, 1, 1, 2, 2}); count > 0; --count) {
     plan.faults.push_back({.kind = kind,
                            .at = draw.time(300, 1500),
                            .lasts = draw.time(100, 1500),
@@ -82,34 +82,34 @@ void addLowBandwidth(Draw& draw, Plan& plan) {
   const auto losesRecords = [](const App& app) { return !app.has("acks", "all"); };
   // A late copy of a record that was lost with its leader would look like a change of order.
   const bool keepsLeaders = std::any_of(plan.apps.begin(), plan.apps.end(), losesRecords);
-  std::erase_if(plan.faults, [keepsLeaders](const Fault& one) {
+  std::erase_if(plan.faults, [keepsLeaders](const Fault& planned) {
     using enum FaultKind;
-    return one.kind != Reset && one.kind != LateResponses && one.kind != NoResponses && one.kind != Errors &&
-           (one.kind != MoveLeaders || keepsLeaders);
+    return planned.kind != Reset && planned.kind != LateResponses && planned.kind != NoResponses &&
+           planned.kind != Errors && (planned.kind != MoveLeaders || keepsLeaders);
   });
   for (App& writer : plan.apps) {
     configureForFloods(draw, plan, writer);
     writer.config["request.timeout.ms"] = {"1000", "1000"};
-    writer.config["delivery.timeout.ms"] = {draw.once(4) ? "4000" : "120000", "120000"};
+    writer.config["delivery.timeout.ms"] = {draw.onceIn(4) ? "4000" : "120000", "120000"};
   }
   plan.faults.push_back({.kind = FaultKind::LowBandwidth,
                          .at = draw.time(800, 1500),
                          .lasts = Millis(60'000),
-                         .bandwidth = static_cast<std::size_t>(draw.from(100'000, 200'000))});
+                         .bandwidth = static_cast<std::size_t>(draw.between(100'000, 200'000))});
 }
 
 }  // namespace
 
 bool Plan::mayRejectSmallBatchOf(const App& writer) const {
   std::size_t lowest = maxMessageBytes;
-  for (const Fault& one : faults) lowest = std::min(lowest, one.limit);
+  for (const Fault& fault : faults) lowest = std::min(lowest, fault.limit);
   // A compressed batch may turn out much larger than the producer estimated.
   if (writer.compresses()) return lowest < kDefaultMaxMessageBytes;
   return lowest < writer.batchSize();
 }
 
 bool Plan::hasSilentDeath() const {
-  const auto isSilentEnd = [](const Fault& one) { return one.isForever && one.kind != FaultKind::Crash; };
+  const auto isSilentEnd = [](const Fault& fault) { return fault.isForever && fault.kind != FaultKind::Crash; };
   return std::any_of(faults.begin(), faults.end(), isSilentEnd);
 }
 
@@ -117,21 +117,21 @@ bool Plan::mayStrandRecordsOf(const App& writer) const { return hidesDeadLeaderF
 
 bool Plan::isQuiet(Millis now, Millis since) const {
   const auto isFresh = [&](Millis event) { return event <= now && now < event + since; };
-  return !isFresh(Millis(0)) && std::none_of(faults.begin(), faults.end(), [&](const Fault& one) {
-    return isFresh(one.at) || isFresh(one.isOverAt());
+  return !isFresh(Millis(0)) && std::none_of(faults.begin(), faults.end(), [&](const Fault& fault) {
+    return isFresh(fault.at) || isFresh(fault.isOverAt());
   });
 }
 
-Millis Plan::calmAt() const {
-  Millis calm{0};
-  for (const Fault& one : faults) calm = std::max(calm, one.isOverAt());
-  return calm + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
+Millis Plan::faultFreeAt() const {
+  Millis faultsEnd{0};
+  for (const Fault& fault : faults) faultsEnd = std::max(faultsEnd, fault.isOverAt());
+  return faultsEnd + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
 Millis Plan::passableAt() const {
   Millis passable{0};
-  for (const Fault& one : faults)
-    passable = std::max(passable, one.kind == FaultKind::LowBandwidth ? one.at : one.isOverAt());
+  for (const Fault& fault : faults)
+    passable = std::max(passable, fault.kind == FaultKind::LowBandwidth ? fault.at : fault.isOverAt());
   return passable + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
@@ -175,17 +175,17 @@ Plan planOf(const WorkloadSpec& workload, std::uint64_t seed) {
   Plan plan;
   plan.seed = seed;
   plan.isCooperative = workload.isCooperative;
-  plan.brokers = draw.one({1, 2, 3, 3, 3, 4});
-  plan.partitions = draw.one({1, 1, 2, 3, 6, 12});
-  plan.hasSessions = !draw.once(5);
-  plan.hasRacks = draw.once(5);
-  plan.brokersLearnWithin = draw.one({Millis(1), Millis(20), Millis(200)});
-  plan.controllerNoticesWithin = draw.one({Millis(50), Millis(500)});
-  plan.yieldOnceIn = draw.one({0U, 0U, 3U, 20U});
+  plan.brokers = draw.oneOf({1, 2, 3, 3, 3, 4});
+  plan.partitions = draw.oneOf({1, 1, 2, 3, 6, 12});
+  plan.hasSessions = !draw.onceIn(5);
+  plan.hasRacks = draw.onceIn(5);
+  plan.brokersLearnWithin = draw.oneOf({Millis(1), Millis(20), Millis(200)});
+  plan.controllerNoticesWithin = draw.oneOf({Millis(50), Millis(500)});
+  plan.yieldOnceIn = draw.oneOf({0U, 0U, 3U, 20U});
   plan.works = draw.time(200, 2000);
   addApps(draw, plan);
   addFaults(draw, plan);
-  plan.writesUntilDeadline = draw.once(5);
+  plan.writesUntilDeadline = draw.onceIn(5);
   if (workload.specialize != nullptr) workload.specialize(draw, plan);
   return plan;
 }

@@ -64,7 +64,7 @@ enum class AppKind : std::uint8_t {
   Writer,     ///< a producer
   Reader,     ///< a consumer that reads all partitions
   Member,     ///< a consumer in a group
-  Manager,    ///< an admin client
+  Admin,      ///< an admin client
   Processor,  ///< a ParallelConsumer
 };
 
@@ -127,8 +127,8 @@ struct Plan {
   std::vector<Fault> faults = {};
 
   [[nodiscard]] bool has(FaultKind kind) const {
-    for (const Fault& one : faults) {
-      if (one.kind == kind) return true;
+    for (const Fault& fault : faults) {
+      if (fault.kind == kind) return true;
     }
     return false;
   }
@@ -153,13 +153,13 @@ struct Plan {
   /// Returns true if the run has lasted at least `since` and no fault started or ended within the last `since`.
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// Returns when the last fault ends.
-  [[nodiscard]] Millis calmAt() const;
+  [[nodiscard]] Millis faultFreeAt() const;
   /// Returns the time from which Java's batches would get through. Only LowBandwidth lasts longer.
   [[nodiscard]] Millis passableAt() const;
-  /// Returns the longest time from calmAt() until every client works normally again.
+  /// Returns the longest time from faultFreeAt() until every client works normally again.
   [[nodiscard]] Millis recovery() const;
   /// Returns the time after which nothing may fail.
-  [[nodiscard]] Millis healthyAt() const { return std::max(works, calmAt() + recovery()); }
+  [[nodiscard]] Millis healthyAt() const { return std::max(works, faultFreeAt() + recovery()); }
   /// Returns the extra time that a group may need to expire a dead member and rebalance.
   [[nodiscard]] Millis groupRecovery() const;
 };

@@ -11,11 +11,11 @@ namespace klamm::sim {
 ProcessingHistory::ProcessingHistory(Context& context) : context_(context) {
   if (!context.plan.hasProcessors) return;
   context.cluster.createTopic(kDeadLetterTopic, 1);
-  context.cluster.onCommit = [this](const CommitSeen& commit) { checkCommit(commit); };
+  context.cluster.onCommit = [this](const ObservedCommit& commit) { checkCommit(commit); };
 }
 
 Ordering ProcessingHistory::ordering() const {
-  return Draw(context_.plan.seed).one({Ordering::Key, Ordering::Key, Ordering::Partition, Ordering::None});
+  return Draw(context_.plan.seed).oneOf({Ordering::Key, Ordering::Key, Ordering::Partition, Ordering::None});
 }
 
 std::string ProcessingHistory::laneOf(std::int32_t partition, const std::string& key) const {
@@ -66,7 +66,7 @@ void ProcessingHistory::checkOrder(Position position) {
   }
 }
 
-void ProcessingHistory::checkCommit(const CommitSeen& commit) {
+void ProcessingHistory::checkCommit(const ObservedCommit& commit) {
   readLogs();
   const TopicPartition partition{context_.cluster.image().topic(commit.topic)->name, commit.partition};
   for (std::int64_t& checked = committed_[partition]; checked < commit.offset; ++checked) {
@@ -99,15 +99,15 @@ void Processor::run() {
 }
 
 ParallelOptions<std::string, std::string> Processor::options() {
-  concurrency_ = draw_.one({1, 3, 8});
+  concurrency_ = draw_.oneOf({1, 3, 8});
   ParallelOptions<std::string, std::string> options{.ordering = history_.ordering(), .concurrency = concurrency_};
-  options.maxBufferedBytes = draw_.one({5'000, 50'000, 5'000'000});
-  options.maxUncommittedRecords = draw_.one({3, 30, 100'000});
-  options.retry = {.attempts = draw_.from(1, 3), .backoff = draw_.time(0, 30)};
+  options.maxBufferedBytes = draw_.oneOf({5'000, 50'000, 5'000'000});
+  options.maxUncommittedRecords = draw_.oneOf({3, 30, 100'000});
+  options.retry = {.attempts = draw_.between(1, 3), .backoff = draw_.time(0, 30)};
   if (options.ordering == Ordering::None) options.retryTopics = {Millis(200)};
   options.deadLetterTopic = ProcessingHistory::kDeadLetterTopic;
-  options.delay = Millis(draw_.one({0, 0, 50}));
-  options.drainTimeout = Millis(draw_.one({0, 50, 10'000}));
+  options.delay = Millis(draw_.oneOf({0, 0, 50}));
+  options.drainTimeout = Millis(draw_.oneOf({0, 50, 10'000}));
   return options;
 }
 
@@ -118,7 +118,7 @@ void Processor::runOnce() {
   Consumer consumer(config, options());
   bool hasEnded = false;
   const World::ThreadId stopper = world.start("stopper", [&] {
-    while (!hasEnded && !isDone() && (context_.activeWriters == 0 || !draw_.once(30))) world.sleep(Millis(100));
+    while (!hasEnded && !isDone() && (context_.activeWriters == 0 || !draw_.onceIn(30))) world.sleep(Millis(100));
     consumer.stop();
   });
   try {
@@ -144,14 +144,14 @@ void Processor::handle(const Consumer::Record& record, Attempt& attempt) {
     attempt.reject("invalid");
     return;
   }
-  const bool fails = record.offset % 23 == 7 || draw_.once(10);
-  const Millis time = draw_.time(0, context_.activeWriters > 0 && draw_.once(20) ? 2000 : 5);
+  const bool fails = record.offset % 23 == 7 || draw_.onceIn(10);
+  const Millis time = draw_.time(0, context_.activeWriters > 0 && draw_.onceIn(20) ? 2000 : 5);
   const auto work = [=, this, entry = running_.insert(lane), stop = attempt.stopToken()] {
     context_.world.sleep(time);
     running_.erase(entry);
     if (!fails && !stop.stop_requested()) history_.handled(position);  // a stopped handler returns without its work
   };
-  if (draw_.once(5)) {
+  if (draw_.onceIn(5)) {
     context_.world.start("deferred", [work, fails, handle = attempt.defer()] {
       work();
       if (fails) {

@@ -39,7 +39,7 @@ class ProcessingHistory {
   void readLogs();
   void readBatch(const std::string& topic, std::int32_t partition, const Buffer& batch);
   [[nodiscard]] bool isFinished(Position position) const;
-  void checkCommit(const CommitSeen& commit);
+  void checkCommit(const ObservedCommit& commit);
 
   Context& context_;
   std::map<TopicPartition, std::vector<Stored>> logs_;  ///< up to the high watermarks

@@ -19,13 +19,13 @@ struct Totals {
 /// Returns how long the slowest link needs for these bytes, if each is sent twice.
 Millis transferTime(const Plan& plan, std::size_t bytes) {
   Millis longest{0};
-  for (const Fault& one : plan.faults) {
-    if (one.kind == FaultKind::LowBandwidth) longest = std::max(longest, Millis(bytes * 2 * 1000 / one.bandwidth));
+  for (const Fault& fault : plan.faults) {
+    if (fault.kind == FaultKind::LowBandwidth) longest = std::max(longest, Millis(bytes * 2 * 1000 / fault.bandwidth));
   }
   return longest;
 }
 
-bool mayFail(const Sent& sent, const Totals& totals) {
+bool mayFail(const SentRecord& sent, const Totals& totals) {
   const auto isOver = [&sent](TimePoint since, const char* limit) {
     return sent.resultAt - since + Context::kSlack >= sent.app->time(limit);
   };
@@ -51,7 +51,7 @@ void checkProgress(Context& context) {
   const Plan& plan = context.plan;
   if (plan.has(FaultKind::Recreate) || plan.has(FaultKind::NoMemory)) return;  // these fail records by themselves
   std::map<const App*, Totals> totals;
-  for (const Sent& sent : context.history.sent) {
+  for (const SentRecord& sent : context.history.sent) {
     Totals& own = totals[sent.app];
     own.bytes += sent.value.size();
     if (!sent.error || !sent.isHeld) continue;
@@ -60,7 +60,7 @@ void checkProgress(Context& context) {
   }
   const TimePoint passableAt = World::kStart + plan.passableAt();
   const Millis recovery = kRecoveries * plan.recovery();
-  for (const Sent& sent : context.history.sent) {
+  for (const SentRecord& sent : context.history.sent) {
     if (!sent.isHeld || plan.mayStrandRecordsOf(*sent.app)) continue;
     const Totals& own = totals[sent.app];
     const Millis needs = recovery + sent.app->time("linger.ms") + transferTime(plan, own.bytes);

@@ -78,13 +78,13 @@ void Reader::seekBack(Consumer& consumer, std::int32_t partition) {
 }
 
 void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
-  const TopicPartitions one = {{Context::kTopic, partition}};
+  const TopicPartitions selected = {{Context::kTopic, partition}};
   if (paused_.insert(partition).second) {
-    consumer.pause(one);
+    consumer.pause(selected);
     return;
   }
   paused_.erase(partition);
-  consumer.resume(one);
+  consumer.resume(selected);
   // Its leader may have died during the pause.
   if (context_.plan.hasSilentDeath())
     healthyAt_ = std::max(healthyAt_, context_.world.sinceStart() + context_.plan.recovery());

@@ -34,8 +34,8 @@ void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing
     case AppKind::Member:
       Member(context, app, group).run();
       return;
-    case AppKind::Manager:
-      Manager(context, app).run();
+    case AppKind::Admin:
+      AdminApp(context, app).run();
       return;
     case AppKind::Processor:
       Processor(context, app, processing).run();
@@ -88,8 +88,8 @@ void keepMemory() {
 }
 
 /// The complete state of a run.
-struct Running {
-  Running(const Plan& plan, Trace::Listener listener)
+struct RunState {
+  RunState(const Plan& plan, Trace::Listener listener)
       : world(plan.seed, std::move(listener)),
         cluster(world, settingsOf(plan)),
         context{plan, world, cluster},
@@ -112,17 +112,17 @@ struct Running {
   ProcessingHistory processing;
 };
 
-void checkEnd(Context& context, GroupHistory& group, World::End end) {
+void checkEnd(Context& context, GroupHistory& group, World::StopReason end) {
   if (context.isOver()) return;
-  if (end == World::End::Stuck) {
+  if (end == World::StopReason::Stuck) {
     context.reportViolation("threads wait for ever", context.world.whoWaits());
     return;
   }
-  if (end == World::End::TooLate) {
+  if (end == World::StopReason::TooLate) {
     context.reportViolation("the run does not end", context.world.whoWaits());
     return;
   }
-  if (end == World::End::TooBusy) {
+  if (end == World::StopReason::TooBusy) {
     context.reportViolation("threads are in a livelock", context.world.whoWaits());
     return;
   }
@@ -144,16 +144,16 @@ void countTooLarge(const Cluster& cluster, Report& report) {
 
 Report runOnce(const Plan& plan, Trace::Listener listener) {
   keepMemory();
-  auto running = std::make_unique<Running>(plan, std::move(listener));
-  auto& [world, cluster, context, group, processing] = *running;
+  auto state = std::make_unique<RunState>(plan, std::move(listener));
+  auto& [world, cluster, context, group, processing] = *state;
   world.yieldOnceIn(plan.yieldOnceIn);
   cluster.createTopic(Context::kTopic, plan.partitions);
   scheduleFaults(context);
   watchRequests(context);
   watchFrozenBroker(context);
   startApps(context, group, processing);
-  World::End end = world.run(kLongest);
-  if (end == World::End::AllDone && !context.isOver()) {  // the last records are still in flight
+  World::StopReason end = world.run(kLongest);
+  if (end == World::StopReason::AllDone && !context.isOver()) {  // the last records are still in flight
     world.start("network", [&world = world] { world.sleep(seconds(1)); });
     end = world.run(kLongest);
   }
@@ -164,7 +164,7 @@ Report runOnce(const Plan& plan, Trace::Listener listener) {
   countTooLarge(cluster, report);
   if (report.isGood()) return report;
   // A failed run leaves threads stopped in the middle of calls, holding locks, so it cannot be destroyed.
-  static_cast<void>(running.release());
+  static_cast<void>(state.release());
   Simulation::install(nullptr);
   net::SimulatedNetwork::install(nullptr);
   return report;

@@ -14,7 +14,7 @@ namespace {
 constexpr std::uint64_t kAllocations = 40;
 /// Bugs rarely appear long after a fault, so send less during quiet periods.
 constexpr Millis kBusyFor{1000};
-constexpr int kCalmer = 5;
+constexpr int kQuietPauseFactor = 5;
 /// Floods end with the faults, or at this time if that is later. Their backlog is then gone before the recovery
 /// deadline.
 constexpr Millis kFloodsUntil{800};
@@ -49,7 +49,8 @@ void SendingThread::workWhile(const std::function<bool()>& shouldContinue) {
     sendBurst();
     if (random_->below(20) == 0) flush(deliveryTimeout_);
     const Millis pause(random_->below(10) == 0 ? random_->below(1000) : random_->below(100));
-    context_.world.sleep(context_.plan.isQuiet(context_.world.sinceStart(), kBusyFor) ? pause * kCalmer : pause);
+    context_.world.sleep(context_.plan.isQuiet(context_.world.sinceStart(), kBusyFor) ? pause * kQuietPauseFactor
+                                                                                      : pause);
   }
 }
 
@@ -65,7 +66,8 @@ bool SendingThread::isFloodDue() {
     const bool isEarly = context_.world.sinceStart() < kFloodsUntil;
     return std::exchange(context_.wantsFlood, false) || (isEarly && ++floods_ <= kMaxRandomFloods);
   }
-  if (!context_.plan.hasFloods || context_.world.sinceStart() > std::max(context_.calmAt, kFloodsUntil)) return false;
+  if (!context_.plan.hasFloods || context_.world.sinceStart() > std::max(context_.faultFreeAt, kFloodsUntil))
+    return false;
   return std::exchange(context_.wantsFlood, false) || (random_->below(4) == 0 && ++floods_ <= kMaxRandomFloods);
 }
 
@@ -87,15 +89,15 @@ void SendingThread::sendFlood() {
   }
 }
 
-Sent& SendingThread::nextRecord(std::int32_t partition, const std::string& padding) {
+SentRecord& SendingThread::nextRecord(std::int32_t partition, const std::string& padding) {
   std::string value = std::to_string(context_.history.sent.size()) + padding;
   open_.insert(++count_);
-  return context_.history.sent.emplace_back(Sent{.app = &app_,
-                                                 .writer = name_,
-                                                 .number = count_,
-                                                 .partition = partition,
-                                                 .at = context_.world.now(),
-                                                 .value = std::move(value)});
+  return context_.history.sent.emplace_back(SentRecord{.app = &app_,
+                                                       .writer = name_,
+                                                       .number = count_,
+                                                       .partition = partition,
+                                                       .at = context_.world.now(),
+                                                       .value = std::move(value)});
 }
 
 void SendingThread::sendOne(std::int32_t partition) {
@@ -103,7 +105,7 @@ void SendingThread::sendOne(std::int32_t partition) {
 }
 
 void SendingThread::send(std::int32_t partition, const std::string& padding) {
-  Sent& sent = nextRecord(partition, padding);
+  SentRecord& sent = nextRecord(partition, padding);
   SimProducer::Record record{.topic = Context::kTopic, .value = sent.value};
   if (partition >= 0) record.partition = partition;
   if (partition < 0 && random_->below(2) == 0) record.key = std::to_string(random_->below(10));
@@ -122,7 +124,7 @@ void SendingThread::send(std::int32_t partition, const std::string& padding) {
   if (sent.results == 0) budget_.hold(sent, /*mayLackRoom=*/mode == SendMode::WaitForRoom);
 }
 
-bool SendingThread::offer(SendMode mode, const SimProducer::Record& record, Sent& sent) {
+bool SendingThread::offer(SendMode mode, const SimProducer::Record& record, SentRecord& sent) {
   SendCallback callback = [this, &sent](const RecordMetadata& where, const Error& error) {
     onResult(sent, where, error);
   };
@@ -142,10 +144,10 @@ bool SendingThread::offer(SendMode mode, const SimProducer::Record& record, Sent
     } catch (const WouldBlockException&) {
       isRefused = true;
     } catch (const std::bad_alloc&) {
-      Memory::calm();
+      Memory::disarm();
       onRejected(sent, Error(ErrorCode::BufferExhausted, "an allocation failed"), -1);
     }
-    Memory::calm();
+    Memory::disarm();
   });
   return !isRefused;
 }
@@ -180,13 +182,13 @@ void SendingThread::flush(Millis limit) {
 
 // ---- results --------------------------------------------------------------------------------------------------------
 
-void SendingThread::onRejected(Sent& sent, const Error& error, std::int32_t partition) {
+void SendingThread::onRejected(SentRecord& sent, const Error& error, std::int32_t partition) {
   sent.isRejected = true;
   onResult(sent, {.partition = partition}, error);
 }
 
-void SendingThread::onResult(Sent& sent, const RecordMetadata& where, const Error& error) {
-  const Memory::Safe safe;  // it may run inside send()
+void SendingThread::onResult(SentRecord& sent, const RecordMetadata& where, const Error& error) {
+  const Memory::NoFailureScope noFailures;  // it may run inside send()
   if (++sent.results > 1) {
     context_.reportViolation("a record has two results", sent.name());
     return;
@@ -206,13 +208,13 @@ void SendingThread::onResult(Sent& sent, const RecordMetadata& where, const Erro
 
 /// The first request for metadata may find that its connection died long ago, and the next one comes after a back-off.
 /// Until then nobody can send to a partition that was added meanwhile.
-bool SendingThread::lacksMetadata(const Sent& sent) const {
+bool SendingThread::lacksMetadata(const SentRecord& sent) const {
   const bool isNewPartition = sent.partition >= context_.plan.partitions;
   return isNewPartition && maxBlock_ <= app_.time("retry.backoff.ms") * 6 / 5 &&
          sent.error.code() == ErrorCode::RequestTimedOut;
 }
 
-void SendingThread::checkResult(const Sent& sent) {
+void SendingThread::checkResult(const SentRecord& sent) {
   if (sent.error.code() == ErrorCode::MessageTooLarge)
     context_.reportViolation("a record fails because its batch is too large", sent.name());
   const auto waited = context_.world.now() - sent.at - context_.world.suspendedFor();
@@ -222,8 +224,8 @@ void SendingThread::checkResult(const Sent& sent) {
   if (context_.plan.hidesDeadLeaderFrom(app_)) due += context_.plan.recovery();  // a write must time out first
   if (context_.world.now() > due && !context_.plan.mayRemovePartitions())
     context_.reportViolation("a record waits after the cluster has recovered", sent.name());
-  const bool isCalm = sent.at - World::kStart > context_.healthyAt;
-  if (sent.error && isCalm && !lacksMetadata(sent) && !context_.plan.hidesDeadLeaderFrom(app_))
+  const bool isFaultFree = sent.at - World::kStart > context_.healthyAt;
+  if (sent.error && isFaultFree && !lacksMetadata(sent) && !context_.plan.hidesDeadLeaderFrom(app_))
     context_.reportViolation("a record fails after the cluster has recovered",
                              sent.name() + ": " + sent.error.message());
 }

@@ -52,15 +52,15 @@ class SendingThread {
   void sendFlood();
   void send(std::int32_t partition, const std::string& padding);
   /// Makes one call. Returns false if the producer refuses the record with WouldBlock.
-  [[nodiscard]] bool offer(detail::SendMode mode, const SimProducer::Record& record, Sent& sent);
+  [[nodiscard]] bool offer(detail::SendMode mode, const SimProducer::Record& record, SentRecord& sent);
   [[nodiscard]] bool avoidsBlocking() { return calls_ != nullptr && calls_->below(2) == 0; }
   /// Extends a limit of delivery.timeout.ms, because that starts only when a queued record enters its batch.
   [[nodiscard]] Millis limitWithQueued(Millis limit) const;
-  [[nodiscard]] Sent& nextRecord(std::int32_t partition, const std::string& padding);
-  void onRejected(Sent& sent, const Error& error, std::int32_t partition);
-  void onResult(Sent& sent, const RecordMetadata& where, const Error& error);
-  [[nodiscard]] bool lacksMetadata(const Sent& sent) const;
-  void checkResult(const Sent& sent);
+  [[nodiscard]] SentRecord& nextRecord(std::int32_t partition, const std::string& padding);
+  void onRejected(SentRecord& sent, const Error& error, std::int32_t partition);
+  void onResult(SentRecord& sent, const RecordMetadata& where, const Error& error);
+  [[nodiscard]] bool lacksMetadata(const SentRecord& sent) const;
+  void checkResult(const SentRecord& sent);
 
   Context& context_;
   const App& app_;

@@ -25,8 +25,8 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   World::ThreadId thread = 0;
   if (app_.sendsFromTwoThreads())
     thread = context_.world.start(app_.name + "b", [&] { second.workWhile([&] { return !isFlushed; }); });
-  const Millis calm = std::max(context_.plan.works, context_.calmAt);
-  self.workWhile([&] { return context_.world.sinceStart() < calm; });
+  const Millis faultsEnd = std::max(context_.plan.works, context_.faultFreeAt);
+  self.workWhile([&] { return context_.world.sinceStart() < faultsEnd; });
   awaitRecovery(self);
   if (writesUntilDeadline()) self.workWhile([&] { return context_.world.sinceStart() < context_.healthyAt; });
   if (!context_.isOver()) sendToAll(self);

@@ -22,7 +22,8 @@ struct Finding {
 using Findings = std::array<Finding, kMaxMutants>;
 
 /// Also sets one bit in `reached` for each mutant whose switch the run reaches.
-std::string runAndNote(int mutant, std::uint64_t seed, const Simulate& run, const Shared<std::uint64_t>& reached) {
+std::string runAndNote(int mutant, std::uint64_t seed, const Simulate& run,
+                       const SharedMemory<std::uint64_t>& reached) {
   Mutation::reached = &*reached;
   Mutation::active = mutant;
   return runInSubprocess(std::bind_front(run, seed)).violation;
@@ -30,7 +31,7 @@ std::string runAndNote(int mutant, std::uint64_t seed, const Simulate& run, cons
 
 /// Returns true if the seed has found a mutant.
 bool tryMutants(const MutantSearch& search, Findings& findings, std::uint64_t seed) {
-  const Shared<std::uint64_t> reached;
+  const SharedMemory<std::uint64_t> reached;
   if (!runAndNote(0, seed, search.run, reached).empty()) return false;  // the seed fails even without a mutant
   bool hasFound = false;
   for (const int mutant : search.mutants) {
@@ -50,11 +51,11 @@ bool tryMutants(const MutantSearch& search, Findings& findings, std::uint64_t se
 }  // namespace
 
 std::string runWithMutant(int mutant, std::uint64_t seed, const Simulate& run) {
-  return runAndNote(mutant, seed, run, Shared<std::uint64_t>());
+  return runAndNote(mutant, seed, run, SharedMemory<std::uint64_t>());
 }
 
 std::map<int, std::uint64_t> searchMutants(const MutantSearch& wanted) {
-  const Shared<Findings> findings;
+  const SharedMemory<Findings> findings;
   const auto of = [&](int mutant) -> const Finding& { return (*findings)[static_cast<std::size_t>(mutant)]; };
   std::set<int> left = wanted.mutants;
   Search range{.first = wanted.first, .seeds = wanted.seeds, .processes = wanted.processes};
