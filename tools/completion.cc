@@ -29,6 +29,18 @@ Values valuesOf(const Option& option) {
   return option.value == "DIRECTORY" ? Values::Directories : Values::Anything;
 }
 
+std::string_view zshActionFor(Values kind) {
+  if (kind == Values::Files) return "_files";
+  if (kind == Values::Directories) return "_files -/";
+  return " ";
+}
+
+std::string_view fishFlagsFor(Values kind) {
+  if (kind == Values::None) return "";
+  if (kind == Values::Anything) return " -x";
+  return " -r -F";
+}
+
 bool takesServerProperties(const Tool& tool) { return tool.name == "broker" || tool.name == "server-start"; }
 
 /// Returns the long form of an option, and the short one if it has one.
@@ -163,9 +175,7 @@ std::string zshScript() {
   for (const Tool& tool : allTools()) {
     script += fmt::format("  '{}')\n    _arguments", tool.name);
     for (const Option& option : shownOptions(tool.command)) {
-      const std::string_view action = valuesOf(option) == Values::Files         ? "_files"
-                                      : valuesOf(option) == Values::Directories ? "_files -/"
-                                                                                : " ";
+      const std::string_view action = zshActionFor(valuesOf(option));
       std::string value;
       if (option.takes != Takes::Nothing) {
         for (const char c : option.value) value.append(c == ':' ? "\\:" : std::string(1, c));
@@ -206,9 +216,7 @@ std::string fishScript() {
       script += within + words + alone + words;
     }
     for (const Option& option : shownOptions(tool.command)) {
-      const std::string_view value = valuesOf(option) == Values::None       ? ""
-                                     : valuesOf(option) == Values::Anything ? " -x"
-                                                                            : " -r -F";
+      const std::string_view value = fishFlagsFor(valuesOf(option));
       const std::string letter = option.letter != 0 ? fmt::format(" -s {}", option.letter) : "";
       const std::string words =
           fmt::format("{} -l {}{} -d {}\n", letter, option.name, value, inQuotes(option.help, "\\"));

@@ -61,6 +61,11 @@ constexpr auto kServerStartOptions = [] {
   throw std::runtime_error("cannot start " + program + ": " + why);
 }
 
+std::string processRolesOf(const config::BrokerConfig& node) {
+  if (!config::isController(node)) return "broker";
+  return config::isBroker(node) ? "broker,controller" : "controller";
+}
+
 /// Reads the node's settings. A missing file or an invalid value thus fails here, and not only in the broker's log.
 DaemonNode daemonNodeOf(const Arguments& arguments) {
   if (arguments.words().size() > 1) throw UsageError("Specify only one server.properties");
@@ -72,9 +77,7 @@ DaemonNode daemonNodeOf(const Arguments& arguments) {
   PropertyMap properties = arguments.words().empty() ? PropertyMap() : readPropertiesFile(arguments.words().front());
   for (const auto& [key, value] : parsePairs(arguments.all("override"))) properties[key] = value;
   const config::BrokerConfig node = serverConfigOf(properties);
-  return {std::to_string(orThrow(config::nodeIdOf(node))), !config::isController(node) ? "broker"
-                                                           : config::isBroker(node)    ? "broker,controller"
-                                                                                       : "controller"};
+  return {.id = std::to_string(orThrow(config::nodeIdOf(node))), .roles = processRolesOf(node)};
 }
 
 std::filesystem::path daemonLog() {

@@ -13,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/check.h"
 #include "base/platform/children.h"
 #include "base/process.h"
 #include "base/properties.h"
@@ -74,6 +75,7 @@ struct Processes::Process {
   bool obeysFaults = false;
 
   [[nodiscard]] NodeState refresh() {
+    KLAMM_CHECK(pid != 0 || (!isPaused && !isStopping));
     int status = 0;
     if (isStopping) {
       wait({});
@@ -100,7 +102,10 @@ struct Processes::Process {
     if (end == std::string::npos || !printed.starts_with(kReady)) return;
     address = printed.substr(kReady.size(), end - kReady.size());
     const std::string line = fmt::format("ready {} node {} pid {}", address, node.id, pid);
-    node.isQuiet ? say(line) : print(line + "\n");
+    if (node.isQuiet)
+      say(line);
+    else
+      print(line + "\n");
   }
 
   void signal(int number) const {
@@ -149,7 +154,12 @@ Processes::Processes(const std::vector<ClusterNode>& nodes, std::string clusterI
 }
 
 Processes::~Processes() {
-  for (Process& process : processes_) process.node.isThrowaway ? process.signal(SIGKILL) : process.requestStop();
+  for (Process& process : processes_) {
+    if (process.node.isThrowaway)
+      process.signal(SIGKILL);
+    else
+      process.requestStop();
+  }
   const TimePoint deadline = signalDeadline();
   for (Process& process : processes_) process.awaitStop(deadline);
 }
@@ -207,11 +217,15 @@ Status Processes::stop(Slot node) {
     const MutexLock lock(mutex_);
     processes_[node - 1].requestStop();
   }
-  for (const TimePoint deadline = signalDeadline();; std::this_thread::sleep_for(broker::faults::kPollInterval)) {
-    const MutexLock lock(mutex_);
-    Process& process = processes_[node - 1];
-    if (!process.isStopping || process.wait({})) return {};
-    if (systemClock().now() >= deadline) process.awaitStop(deadline);
+  const TimePoint deadline = signalDeadline();
+  for (;;) {
+    {
+      const MutexLock lock(mutex_);
+      Process& process = processes_[node - 1];
+      if (!process.isStopping || process.wait({})) return {};
+      if (systemClock().now() >= deadline) process.awaitStop(deadline);
+    }
+    std::this_thread::sleep_for(broker::faults::kPollInterval);
   }
 }
 

@@ -50,7 +50,14 @@ std::string propertiesText(const LocalSecurity::Settings& settings) {
   std::string text;
   for (const auto& [key, value] : settings) {
     text += key + "=";
-    for (const char& c : value) text += c == '\n' ? "\\n" : c == '\\' ? "\\\\" : std::string_view(&c, 1);
+    for (const char c : value) {
+      if (c == '\n')
+        text += "\\n";
+      else if (c == '\\')
+        text += "\\\\";
+      else
+        text += c;
+    }
     text += '\n';
   }
   return text;

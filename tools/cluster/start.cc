@@ -286,8 +286,14 @@ class LocalCluster {
     announce(url);
     if (file) {
       const auto output = injector.run(scenario);
-      if (output) arguments_.has("json") ? say(*output + "scenario done") : print(*output + "scenario done\n");
-      if (!output && !Supervisor::stopRequested.exchange(true)) throw ToolError(output.error().context());
+      if (!output) {
+        const bool wasStopping = Supervisor::stopRequested.exchange(true);
+        if (!wasStopping) throw ToolError(output.error().context());
+      } else if (arguments_.has("json")) {
+        say(*output + "scenario done");
+      } else {
+        print(*output + "scenario done\n");
+      }
     }
     while (!Supervisor::stopRequested) {
       Supervisor::nap();

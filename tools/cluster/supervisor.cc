@@ -27,7 +27,7 @@ std::atomic<bool> hasCommand = false;
 std::atomic<int> signalToForward = 0;
 
 void onClusterSignal(int number, siginfo_t* sender, void*) {
-  if (number == SIGCHLD) return;  // it only ends a nap
+  if (number == SIGCHLD) return;  // it only ends sleepBriefly()
   if (!hasCommand)
     Supervisor::stopRequested = true;
   else if ((number != SIGINT && number != SIGQUIT) || sender->si_code == SI_USER)
@@ -107,7 +107,7 @@ Supervisor::Supervisor(bool stopsOnEof, std::optional<int> parent) {
     while (!stopRequested) {
       if (!hasInputEnded(stopsOnEof ? STDIN_FILENO : -1) && (!parent || ::getppid() == *parent)) continue;
       stopRequested = true;
-      ::kill(::getpid(), SIGCHLD);  // ends a nap
+      ::kill(::getpid(), SIGCHLD);  // ends sleepBriefly()
     }
   });
 }
@@ -125,8 +125,10 @@ int Supervisor::run(std::vector<std::string> command, const PropertyMap& variabl
   for (const auto& [name, value] : variables) ::setenv(name.c_str(), value.c_str(), 1);
   const pid_t child = spawnCommand(command);
   int status = 0;
-  for (; ::waitpid(child, &status, WNOHANG) == 0; nap())
+  while (::waitpid(child, &status, WNOHANG) == 0) {
     if (const int number = signalToForward.exchange(0); number != 0) ::kill(child, number);
+    nap();
+  }
   return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 

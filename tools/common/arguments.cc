@@ -39,8 +39,10 @@ Option findOption(const Command& command, const std::string& name) {
   if (beginWith.empty()) throw UsageError(name + " is not a recognized option" + didYouMean(name, names, "--"));
   if (beginWith.size() == 1) return beginWith.front();
   std::string sentence = "--" + name + " is ambiguous: it may be";
-  for (std::size_t i = 0; i < beginWith.size(); ++i)
-    sentence.append(i == 0 ? " --" : i + 1 == beginWith.size() ? " or --" : ", --").append(beginWith[i].name);
+  for (std::size_t i = 0; i < beginWith.size(); ++i) {
+    if (i > 0) sentence += i + 1 == beginWith.size() ? " or" : ",";
+    sentence.append(" --").append(beginWith[i].name);
+  }
   throw UsageError(sentence);
 }
 
@@ -201,8 +203,8 @@ void checkVerb(const Command& command, const Arguments& arguments) {
                                  fmt::join(names, ", "), didYouMean(arguments.verb(), names)));
   if (arguments.words().size() > 1)
     throw UsageError("unrecognized arguments: " + arguments.quoted(arguments.words()[1]));
-  const auto takes = [](const Verb& one, std::string_view option) {
-    return (" " + std::string(one.options) + " ").find(" " + std::string(option) + " ") != std::string::npos;
+  const auto takes = [](const Verb& candidate, std::string_view option) {
+    return (" " + std::string(candidate.options) + " ").find(" " + std::string(option) + " ") != std::string::npos;
   };
   for (const Option& option : command.options) {
     const bool belongsToOtherVerb = std::any_of(command.verbs.begin(), command.verbs.end(),

@@ -8,6 +8,7 @@
 #include <cstring>
 #include <system_error>
 
+#include "base/check.h"
 #include "common/console_properties.h"
 
 namespace klamm::tools {
@@ -40,6 +41,7 @@ LineReader::Source standardInput(const StopSignal& stop, bool prompt, int cancel
 }
 
 bool LineReader::fill() {
+  KLAMM_CHECK(begin_ <= end_ && end_ <= block_.size());
   if (begin_ > 0) {
     std::memmove(block_.data(), block_.data() + begin_, end_ - begin_);
     end_ -= begin_;

@@ -18,12 +18,26 @@ bool isWideControl(std::uint32_t code) {
          (code >= 0x2066 && code <= 0x2069);
 }
 
+std::size_t utf8LengthOf(unsigned char firstByte) {
+  if (firstByte < 0xC0) return 1;
+  if (firstByte < 0xE0) return 2;
+  if (firstByte < 0xF0) return 3;
+  return 4;
+}
+
+std::string escapedByte(unsigned char byte) {
+  if (byte == '\n') return "\\n";
+  if (byte == '\t') return "\\t";
+  if (byte == '\r') return "\\r";
+  return fmt::format("\\x{:02x}", byte);
+}
+
 std::string escapeControls(std::string_view text, bool keepsLines) {
   std::string result;
   result.reserve(text.size());
   while (!text.empty()) {
     const auto byte = static_cast<unsigned char>(text[0]);
-    std::string_view character = text.substr(0, byte < 0xC0 ? 1 : byte < 0xE0 ? 2 : byte < 0xF0 ? 3 : 4);
+    std::string_view character = text.substr(0, utf8LengthOf(byte));
     if (byte >= 0x80 && !isUtf8(character)) character = text.substr(0, 1);
     text.remove_prefix(character.size());
     if (character.size() > 1 && isWideControl(codePointOf(character)))
@@ -31,7 +45,7 @@ std::string escapeControls(std::string_view text, bool keepsLines) {
     else if (character.size() > 1 || (byte >= 0x20 && byte < 0x7F) || (keepsLines && (byte == '\n' || byte == '\t')))
       result += character;
     else
-      result += byte == '\n' ? "\\n" : byte == '\t' ? "\\t" : byte == '\r' ? "\\r" : fmt::format("\\x{:02x}", byte);
+      result += escapedByte(byte);
   }
   return result;
 }

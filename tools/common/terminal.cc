@@ -61,8 +61,8 @@ void handle(void (*handler)(int)) noexcept {
 }
 
 bool isWritable(int descriptor, int millis) noexcept {
-  pollfd one{descriptor, POLLOUT, 0};
-  return ::poll(&one, 1, millis) > 0;
+  pollfd output{descriptor, POLLOUT, 0};
+  return ::poll(&output, 1, millis) > 0;
 }
 
 /// Returns the number of bytes written, and sets errno after a short write. After a signal, waits only one more second

@@ -88,12 +88,12 @@ TEST(StateTable, MatchesKafkasOutput) {
 TEST(ListTable, MatchesKafkasOutput) {
   const std::vector<GroupListing> groups = {{.groupId = "rec-g1", .state = "Empty", .type = "Classic"},
                                             {.groupId = "console-consumer-85084", .state = "Empty", .type = "Classic"}};
-  EXPECT_EQ(listTable(groups, false, false), "rec-g1\nconsole-consumer-85084\n");
-  EXPECT_EQ(listTable(groups, false, true),
+  EXPECT_EQ(listTable(groups), "rec-g1\nconsole-consumer-85084\n");
+  EXPECT_EQ(listTable(groups, {.state = true}),
             "GROUP                            STATE               \n"
             "rec-g1                           Empty               \n"
             "console-consumer-85084           Empty               \n");
-  EXPECT_EQ(listTable({}, false, true), "GROUP                     STATE               \n");
+  EXPECT_EQ(listTable({}, {.state = true}), "GROUP                     STATE               \n");
 }
 
 TEST(PartitionLine, MatchesKafkasOutput) {

@@ -37,7 +37,8 @@ TEST(LineReader, AnUnfinishedLineIsDroppedWhenTheInputIsInterruptedOrCannotBeRea
   for (const bool fails : {false, true}) {
     int calls = 0;
     LineReader reader([&](char* to, std::size_t) -> std::optional<std::size_t> {
-      if (++calls == 1) return std::string("whole\ncut").copy(to, 9);
+      ++calls;
+      if (calls == 1) return std::string("whole\ncut").copy(to, 9);
       if (fails) throw std::runtime_error("cannot read");
       return std::nullopt;
     });

@@ -62,8 +62,15 @@ TEST(Pace, WaitsUntilARoundIsDueOrUntilStopped) {
   Pace(-1, past).await(1'000'000'000, never);
   Pace(1000, past).await(1000, never);  // long overdue
   int calls = 0;
-  Pace(1, past).await(1'000'000, [&calls] { return ++calls > 0; });  // far in the future, so only a stop ends the wait
-  Pace(0, past).await(0, [&calls] { return ++calls > 1; });
+  // This round is far in the future, so only a stop ends the wait.
+  Pace(1, past).await(1'000'000, [&calls] {
+    ++calls;
+    return true;
+  });
+  Pace(0, past).await(0, [&calls] {
+    ++calls;
+    return calls > 1;
+  });
   EXPECT_EQ(calls, 2);
 }
 

@@ -179,7 +179,9 @@ class ExploreCommand {
     const std::string url = cluster.at("faults");
     PropertyMap variables = clusterVariables(servers, url, cluster.at("directory"), cluster.value("registry", ""));
     variables["KLAMM_FAULT"] = fault.text();
-    std::filesystem::create_directory(variables["KLAMM_RUN_DIR"] = variables["KLAMM_CLUSTER_DIR"] + "/run");
+    const std::string runDirectory = variables["KLAMM_CLUSTER_DIR"] + "/run";
+    std::filesystem::create_directory(runDirectory);
+    variables["KLAMM_RUN_DIR"] = runDirectory;
     variables.merge(ownEnvironment());
     const auto launch = [&](const std::vector<std::string>& command) {
       return Launch{.command = command, .environment = variables, .showsOutput = arguments_.has("replay")};

@@ -74,13 +74,17 @@ class Keeper {
     sigemptyset(&children);
     sigaddset(&children, SIGCHLD);
     ::sigprocmask(SIG_UNBLOCK, &children, nullptr);
-    if ((command_ = ::fork()) == 0) executable.run();
+    command_ = ::fork();
+    if (command_ == 0) executable.run();
     if (command_ < 0) ::_exit(1);
     ::setpgid(command_, command_);
-    for (pollfd control{kControlPipe, POLLIN, 0};; reap()) {
-      if (::poll(&control, 1, 20) <= 0) continue;
-      if (char byte = 0; ::read(kControlPipe, &byte, 1) != 1) break;
-      signalGroup(SIGTERM);
+    pollfd control{kControlPipe, POLLIN, 0};
+    for (;;) {
+      if (::poll(&control, 1, 20) > 0) {
+        if (char byte = 0; ::read(kControlPipe, &byte, 1) != 1) break;
+        signalGroup(SIGTERM);
+      }
+      reap();
     }
     if (lastSignal != SIGKILL) end(lastSignal);
     end(SIGKILL);
@@ -88,24 +92,31 @@ class Keeper {
   }
 
  private:
-  void signalGroup(int number) { hasGroup_ = hasGroup_ && ::kill(-command_, number) == 0; }
+  void signalGroup(int number) {
+    if (!hasGroup_) return;
+    if (::kill(-command_, number) != 0) hasGroup_ = false;
+  }
 
   /// Exits if no process is left.
   void reap() {
     int status = 0;
     pid_t ended = 0;
-    while ((ended = ::waitpid(-1, &status, WNOHANG)) > 0)
+    for (;;) {
+      ended = ::waitpid(-1, &status, WNOHANG);
+      if (ended <= 0) break;
       if (ended == command_) writeBytes(kStatusPipe, &status, sizeof(status));
+    }
     signalGroup(0);
     if (ended < 0 && (adopts_ || !hasGroup_)) ::_exit(0);
   }
 
   void end(int number) {
     signalGroup(number);
-    for (const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(number == SIGKILL ? 5 : 60);
-         std::chrono::steady_clock::now() < limit; reap()) {
+    const auto limit = std::chrono::steady_clock::now() + std::chrono::seconds(number == SIGKILL ? 5 : 60);
+    while (std::chrono::steady_clock::now() < limit) {
       if (number == SIGKILL && adopts_) platform::killChildren();
       ::poll(nullptr, 0, 2);
+      reap();
     }
   }
 
@@ -176,29 +187,35 @@ ProcessTree::State ProcessTree::state() {
 }
 
 void ProcessTree::read(bool showsOutput) {
-  for (bool isGone = false; !isGone; changed_.notifyAll()) {
+  bool isGone = false;
+  while (!isGone) {
     pollfd pipes[] = {{status_.ends[0], POLLIN, 0}, {output_.ends[0], POLLIN, 0}};
     ::poll(pipes, 2, -1);
     readOutput(showsOutput);  // first, so that it is complete when the status arrives
-    if (pipes[0].revents == 0) continue;
-    int status = SIGKILL;  // if somebody has killed the keeper
-    isGone = ::read(status_.ends[0], &status, sizeof(status)) <= 0;
-    const MutexLock lock(mutex_);
-    state_.status = state_.status.value_or(status);
-    state_.isGone = isGone;
+    if (pipes[0].revents != 0) {
+      int status = SIGKILL;  // if somebody has killed the keeper
+      isGone = ::read(status_.ends[0], &status, sizeof(status)) <= 0;
+      const MutexLock lock(mutex_);
+      state_.status = state_.status.value_or(status);
+      state_.isGone = isGone;
+    }
+    changed_.notifyAll();
   }
 }
 
 void ProcessTree::readOutput(bool showsOutput) {
   char bytes[16384];
-  ssize_t count = 0;
-  for (std::size_t total = 0; total < kKeptOutput && (count = ::read(output_.ends[0], bytes, sizeof(bytes))) > 0;) {
+  std::size_t total = 0;
+  while (total < kKeptOutput) {
+    const ssize_t count = ::read(output_.ends[0], bytes, sizeof(bytes));
+    if (count <= 0) break;
     const auto size = static_cast<std::size_t>(count);
     total += size;
     if (showsOutput) writeBytes(STDERR_FILENO, bytes, size);
     const MutexLock lock(mutex_);
     state_.printedBytes += size;
-    if (state_.output.append(bytes, size).size() > 2 * kKeptOutput) state_.output.erase(0, kKeptOutput);
+    state_.output.append(bytes, size);
+    if (state_.output.size() > 2 * kKeptOutput) state_.output.erase(0, kKeptOutput);
   }
 }
 

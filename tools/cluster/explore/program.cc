@@ -64,7 +64,8 @@ class LagProbe {
       for (const std::string& topic : trial.topicsOf(group)) {
         if (!hasRecordsAfter(offsets, topic)) continue;
         lag.reason = fmt::format("group {} had not committed all of {}", group, topic);
-        const bool hasCommit = std::ranges::any_of(offsets, [&](const auto& one) { return one.first.topic == topic; });
+        const bool hasCommit =
+            std::ranges::any_of(offsets, [&](const auto& entry) { return entry.first.topic == topic; });
         if (hasCommit || offsets.empty() || !trial.mayBeChangelog(topic)) return {lag.reason};
         lag.ownTopics.insert(topic);
       }
@@ -204,11 +205,14 @@ Failure awaitCommand(std::string_view name, ProcessTree& tree, const CommandLimi
   while (!tree.await(kCommandPollInterval, [&](const auto& state) { return state.status || hasFlooded(state); })) {
     if (limits.isCancelled()) throw ToolError("it was interrupted");
     if (isEnough && isEnough()) return {};
-    if (systemClock().now() >= deadline) return {explore::hangOf(name, limits.timeout), tree.state().output, true};
+    if (systemClock().now() >= deadline)
+      return {.what = explore::hangOf(name, limits.timeout), .output = tree.state().output, .isFinal = true};
   }
   const ProcessTree::State state = tree.state();
   if (hasFlooded(state))
-    return {fmt::format("the {} printed more than {} MiB", name, kMaxOutputMib), state.output, true};
+    return {.what = fmt::format("the {} printed more than {} MiB", name, kMaxOutputMib),
+            .output = state.output,
+            .isFinal = true};
   const int status = state.status.value_or(0);
   if (WIFSIGNALED(status)) return {fmt::format("the {} died of signal {}", name, WTERMSIG(status)), state.output};
   return {status == 0 ? "" : fmt::format("the {} exited with code {}", name, WEXITSTATUS(status)), state.output};

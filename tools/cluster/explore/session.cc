@@ -23,11 +23,13 @@ class ExploreSession {
 
   void serve() {
     std::string line;
-    for (char bytes[4096]; !isAbandoned();) {
+    char bytes[4096];
+    while (!isAbandoned()) {
       if (!hasInput(100)) continue;
       const ssize_t count = ::read(STDIN_FILENO, bytes, sizeof(bytes));
       if (count <= 0) return;
-      if (!line.append(bytes, static_cast<std::size_t>(count)).ends_with('\n')) continue;
+      line.append(bytes, static_cast<std::size_t>(count));
+      if (!line.ends_with('\n')) continue;
       Json response;
       try {
         response = handle(Json::parse(std::exchange(line, {})));
@@ -76,14 +78,18 @@ class ExploreSession {
 
   [[nodiscard]] Json next() {
     trial_.reset();
-    if (const auto fault = explorer_.value().next()) return {{"fault", (fault_ = *fault).text()}};
+    if (const auto fault = explorer_.value().next()) {
+      fault_ = *fault;
+      return {{"fault", fault_.text()}};
+    }
     const explore::Report report = explorer_->report();
     return {{"passed", report.exitCode() == 0}, {"text", report.text()}};
   }
 
   void open(const Json& call) {
     client_ = explore::ownClient(call.at("client").get<std::map<std::string, std::string>>());
-    trial_.emplace(cluster_.emplace(call.at("url").get<std::string>()), client_, fault_);
+    cluster_.emplace(call.at("url").get<std::string>());
+    trial_.emplace(*cluster_, client_, fault_);
     if (!hasProgram_) trial_->open(true);
   }
 

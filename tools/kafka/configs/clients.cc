@@ -94,7 +94,11 @@ void rejectUnknownKeys(const Entities& entities, const ClientChanges& changes, A
       unknown.push_back(change.name);
   if (unknown.empty()) return;
   const bool isIp = entities.front().typeName == "ips";
-  const std::string_view allowed = isUser ? "quota and SCRAM credential" : isIp ? "connection quota" : "quota";
+  std::string_view allowed = "quota";
+  if (isUser)
+    allowed = "quota and SCRAM credential";
+  else if (isIp)
+    allowed = "connection quota";
   throw UsageError(
       fmt::format("Only {} configs can be {} for '{}' using --bootstrap-server. Unexpected config names: {}", allowed,
                   type == AlterConfigOp::Type::Set ? "added" : "deleted",

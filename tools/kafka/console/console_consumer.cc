@@ -116,7 +116,7 @@ std::vector<PartitionInfo> awaitPartitions(ByteConsumer& consumer, const std::st
     return false;
   }
   const auto wanted = arguments.int32("partition");
-  const auto isWanted = [&](const PartitionInfo& one) { return one.partition == wanted; };
+  const auto isWanted = [&](const PartitionInfo& info) { return info.partition == wanted; };
   if (wanted && std::none_of(partitions.begin(), partitions.end(), isWanted)) {
     say(fmt::format("Topic '{}' has no partition {} (it has {}); waiting for it.", *topic, *wanted, partitions.size()));
   }
@@ -149,8 +149,11 @@ void rewindUnprinted(ByteConsumer& consumer, const ConsoleReading::Records& reco
   std::set<std::pair<std::string_view, std::int32_t>> rewound;
   std::size_t index = 0;
   for (const auto& record : records) {
-    if (index++ >= printed && rewound.emplace(record.topic, record.partition).second)
-      consumer.seek({std::string(record.topic), record.partition}, record.offset);
+    if (index >= printed) {
+      const bool isFirstUnprinted = rewound.emplace(record.topic, record.partition).second;
+      if (isFirstUnprinted) consumer.seek({std::string(record.topic), record.partition}, record.offset);
+    }
+    ++index;
   }
 }
 

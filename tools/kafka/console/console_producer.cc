@@ -100,7 +100,8 @@ class Outcome {
     if (std::this_thread::get_id() == sender_ && error.code() != ErrorCode::MessageTooLarge) blocked_.store(true);
     if (error.code() == ErrorCode::Closed || error.message() == lastMessage_) return;
     lastMessage_ = error.message();
-    if (++shown_ <= kMaxErrorsShown) reportError(fmt::format("cannot send to topic {}: {}", topic, lastMessage_));
+    ++shown_;
+    if (shown_ <= kMaxErrorsShown) reportError(fmt::format("cannot send to topic {}: {}", topic, lastMessage_));
   }
   /// True if nothing was delivered and send() has timed out. Each further line would wait for max.block.ms.
   [[nodiscard]] bool shouldGiveUp() const noexcept { return blocked_.load() && !delivered_.load(); }

@@ -44,12 +44,16 @@ void warnIfUnacknowledged(const AcknowledgedOffsets& offsets, const Error& error
                     printable(error.message())));
 }
 
+AcknowledgeType acknowledgeTypeOption(const Arguments& arguments) {
+  if (arguments.has("reject")) return AcknowledgeType::Reject;
+  if (arguments.has("release")) return AcknowledgeType::Release;
+  return AcknowledgeType::Accept;
+}
+
 int runConsoleShareConsumer(const Arguments& arguments) {
   const std::string topic = arguments.required("topic");
   arguments.rejectTogether("reject", {"release"});
-  const AcknowledgeType type = arguments.has("reject")    ? AcknowledgeType::Reject
-                               : arguments.has("release") ? AcknowledgeType::Release
-                                                          : AcknowledgeType::Accept;
+  const AcknowledgeType type = acknowledgeTypeOption(arguments);
   const bool rejectsErrors = arguments.has("reject-message-on-error");
   ConsoleReading reading(arguments);
   ShareConsumer<BytesView, BytesView> consumer(consoleShareConfig(arguments));
@@ -64,7 +68,9 @@ int runConsoleShareConsumer(const Arguments& arguments) {
     std::size_t index = 0;
     for (const auto& record : records) {
       if (index == outcome.handled) break;
-      if (!outcome.unprintable.contains(index++))
+      const bool isPrinted = !outcome.unprintable.contains(index);
+      ++index;
+      if (isPrinted)
         consumer.acknowledge(record, type);
       else if (rejectsErrors)
         consumer.acknowledge(record, AcknowledgeType::Reject);

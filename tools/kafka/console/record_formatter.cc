@@ -103,7 +103,13 @@ std::string RecordFormatter::decode(const Record& record, SerializationRole role
   if (!field.warning.empty() && !std::exchange(hasWarned_, true))
     say(fmt::format("Warning: the record of {}-{} at offset {} is ambiguous: {}", record.topic, record.partition,
                     record.offset, field.warning));
-  std::string text = field.json ? *std::move(field.json) : raw.data ? std::string(asText(*raw.data)) : nullLiteral_;
+  std::string text;
+  if (field.json)
+    text = *std::move(field.json);
+  else if (raw.data)
+    text = asText(*raw.data);
+  else
+    text = nullLiteral_;
   if (schemaIds_) text.append(schemaIdSeparator_).append(field.schema ? field.schema->id : nullLiteral_);
   return text;
 }
@@ -129,27 +135,46 @@ void RecordFormatter::printFields(const Record& record, Output& out) const {
     return;
   }
   bool any = false;
-  const auto begin = [&] {
+  const auto beginField = [&] {
     if (std::exchange(any, true)) out.write(keySeparator_);
   };
   if (timestamp_) {
-    begin();
+    beginField();
     if (record.timestampType == TimestampType::NoTimestampType)
       out.write("NO_TIMESTAMP");
     else
       out.write(fmt::format("{}:{}", record.timestampType == TimestampType::CreateTime ? "CreateTime" : "LogAppendTime",
                             record.timestamp));
   }
-  if (partition_) begin(), out.write(fmt::format("Partition:{}", record.partition));
-  if (offset_) begin(), out.write(fmt::format("Offset:{}", record.offset));
-  if (delivery_)
-    begin(),
-        out.write(record.deliveryCount ? fmt::format("Delivery:{}", *record.deliveryCount) : "Delivery:NOT_PRESENT");
+  if (partition_) {
+    beginField();
+    out.write(fmt::format("Partition:{}", record.partition));
+  }
+  if (offset_) {
+    beginField();
+    out.write(fmt::format("Offset:{}", record.offset));
+  }
+  if (delivery_) {
+    beginField();
+    out.write(record.deliveryCount ? fmt::format("Delivery:{}", *record.deliveryCount) : "Delivery:NOT_PRESENT");
+  }
   // Kafka's console consumers do not pass the epoch to their formatter.
-  if (epoch_) begin(), out.write("Epoch:NOT_PRESENT");
-  if (headers_) begin(), printHeaders(record.headers, out);
-  if (key_) begin(), printField(keyShape_, record.key, out);
-  if (value_) begin(), printField(valueShape_, record.value, out);
+  if (epoch_) {
+    beginField();
+    out.write("Epoch:NOT_PRESENT");
+  }
+  if (headers_) {
+    beginField();
+    printHeaders(record.headers, out);
+  }
+  if (key_) {
+    beginField();
+    printField(keyShape_, record.key, out);
+  }
+  if (value_) {
+    beginField();
+    printField(valueShape_, record.value, out);
+  }
   if (any) out.write(lineSeparator_);
 }
 

@@ -50,9 +50,8 @@ void add(Updates& updates, const std::string& feature, std::int16_t level, Upgra
 }
 
 Updates updatesOf(std::string_view verb, const Arguments& arguments) {
-  const UpgradeType type = verb == "upgrade"         ? UpgradeType::Upgrade
-                           : arguments.has("unsafe") ? UpgradeType::UnsafeDowngrade
-                                                     : UpgradeType::SafeDowngrade;
+  const UpgradeType downgrade = arguments.has("unsafe") ? UpgradeType::UnsafeDowngrade : UpgradeType::SafeDowngrade;
+  const UpgradeType type = verb == "upgrade" ? UpgradeType::Upgrade : downgrade;
   Updates updates;
   if (const auto release = arguments.text("release-version")) {
     if (arguments.has("metadata") || arguments.has("feature"))

@@ -44,7 +44,8 @@ void listGroups(Admin& admin, const Arguments& arguments) {
   ListGroupsOptions options{.timeout = timeoutOption(arguments)};
   options.groupStates = chosenAmong(arguments, "state", kStates);
   options.groupTypes = chosenAmong(arguments, "type", kTypes);
-  print(listTable(admin.listConsumerGroups(options).get(), arguments.has("type"), arguments.has("state")));
+  print(listTable(admin.listConsumerGroups(options).get(),
+                  {.type = arguments.has("type"), .state = arguments.has("state")}));
 }
 
 /// Explains the state of a group on standard error. Returns true if there is a table to print.

@@ -20,10 +20,12 @@ std::vector<std::vector<std::string>> parseCsv(std::string_view text) {
     const char c = text[i];
     std::string& field = lines.back().back();
     if (c == '"') {
-      if (quoted && i + 1 < text.size() && text[i + 1] == '"')
-        field += text[++i];
-      else
+      if (quoted && i + 1 < text.size() && text[i + 1] == '"') {
+        field += c;
+        ++i;  // a doubled quote stands for one
+      } else {
         quoted = !quoted;
+      }
     } else if (quoted) {
       field += c;
     } else if (c == ',') {

@@ -55,8 +55,8 @@ TopicPartitions partitionsInScope(Admin& admin, const Arguments& arguments, cons
 /// Lists the partitions that are not in the set, e.g. "t-0,t-3".
 std::string without(const TopicPartitions& partitions, const std::set<TopicPartition>& set) {
   std::string missing;
-  for (const TopicPartition& one : partitions)
-    if (!set.contains(one)) missing.append(missing.empty() ? "" : ",").append(one.toString());
+  for (const TopicPartition& partition : partitions)
+    if (!set.contains(partition)) missing.append(missing.empty() ? "" : ",").append(partition.toString());
   return missing;
 }
 

@@ -57,7 +57,7 @@ class ShareGroupsTool {
     const auto groups = listings(chosenAmong(arguments_, "state", kShareStates));
     Table table({{"GROUP", 15}, {"STATE", 0}});
     for (const GroupListing& group : groups) table.add({group.groupId, group.state});
-    print(arguments_.has("state") ? table.text() : listTable(groups, false, false));
+    print(arguments_.has("state") ? table.text() : listTable(groups));
     return true;
   }
 

@@ -157,8 +157,8 @@ std::string stateTable(const ConsumerGroupDescription& group, bool verbose) {
   return table.text();
 }
 
-std::string listTable(const std::vector<GroupListing>& groups, bool types, bool states) {
-  if (!types && !states) {
+std::string listTable(const std::vector<GroupListing>& groups, GroupListColumns shown) {
+  if (!shown.type && !shown.state) {
     std::string text;
     for (const GroupListing& group : groups) text.append(group.groupId).append("\n");
     return text;
@@ -166,13 +166,13 @@ std::string listTable(const std::vector<GroupListing>& groups, bool types, bool 
   std::size_t longest = 15;
   for (const GroupListing& group : groups) longest = std::max(longest, group.groupId.size());
   std::vector<Table::Column> columns = {{"GROUP", longest + 10}};
-  if (types) columns.push_back({"TYPE", 20});
-  if (states) columns.push_back({"STATE", 20});
+  if (shown.type) columns.push_back({"TYPE", 20});
+  if (shown.state) columns.push_back({"STATE", 20});
   Table table(std::move(columns));
   for (const GroupListing& group : groups) {
     std::vector<std::string> row = {group.groupId};
-    if (types) row.push_back(group.type);
-    if (states) row.push_back(group.state);
+    if (shown.type) row.push_back(group.type);
+    if (shown.state) row.push_back(group.state);
     table.add(std::move(row));
   }
   return table.text(true);

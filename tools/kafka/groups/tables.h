@@ -47,8 +47,13 @@ struct GroupPartition {
                                        bool verbose);
 [[nodiscard]] std::string membersTable(const ConsumerGroupDescription& group, bool verbose);
 [[nodiscard]] std::string stateTable(const ConsumerGroupDescription& group, bool verbose);
+
+struct GroupListColumns {
+  bool type = false;
+  bool state = false;
+};
 /// `types` and `states` add those columns. With neither, lists only the names.
-[[nodiscard]] std::string listTable(const std::vector<GroupListing>& groups, bool types, bool states);
+[[nodiscard]] std::string listTable(const std::vector<GroupListing>& groups, GroupListColumns shown = {});
 
 [[nodiscard]] std::string shareOffsetsTable(const std::string& group, const ShareGroupOffsets& offsets, bool verbose);
 [[nodiscard]] std::string shareMembersTable(ShareGroupDescription group, bool verbose);

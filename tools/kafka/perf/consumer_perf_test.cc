@@ -142,7 +142,8 @@ int runConsumerPerfTest(const Arguments& arguments) {
   const Metrics metrics = arguments.has("print-metrics") ? consumer.metrics() : Metrics();
   const bool closed = closeConsumer(consumer, stop);
   print(metricsTable(metrics));
-  return stop.stopped() != 0 ? stop.exitCode() : closed ? 0 : 1;
+  if (stop.stopped() != 0) return stop.exitCode();
+  return closed ? 0 : 1;
 }
 
 }  // namespace

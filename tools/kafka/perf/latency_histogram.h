@@ -52,7 +52,9 @@ class LatencyHistogram {
   }
   void clear() {
     std::fill(counts_.begin(), counts_.end(), 0);
-    count_ = sum_ = max_ = 0;
+    count_ = 0;
+    sum_ = 0;
+    max_ = 0;
   }
 
  private:

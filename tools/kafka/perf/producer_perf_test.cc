@@ -214,9 +214,12 @@ class Statistics {
     window_.add(run_.records, run_.bytes, run_.delay);
     if (hasWarmup_ && warmupLeft_ == 0) {
       steady_.add(run_.records, run_.bytes, run_.delay);
-    } else if (hasWarmup_ && --warmupLeft_ == 0) {  // with a warmup, each run is one record
-      print("In steady state.\n");
-      steady_.restart(now_);
+    } else if (hasWarmup_) {
+      --warmupLeft_;  // with a warmup, each burst is one record
+      if (warmupLeft_ == 0) {
+        print("In steady state.\n");
+        steady_.restart(now_);
+      }
     }
     run_.records = 0;
   }
@@ -291,11 +294,11 @@ std::optional<Millis> transactionDuration(const Arguments& arguments, const Prop
 
 void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t count, Payloads& payloads,
              const Pace& pace, TimedTransactions& transactions, Statistics& statistics, const StopSignal& stop) {
-  constexpr std::uint64_t shareOneClock =
-      16;  // Reading the clock costs as much as a send. At full speed, 16 records take less than 10 us.
+  // Reading the clock costs as much as a send. At full speed, 16 records take less than 10 us.
+  constexpr std::uint64_t kRecordsPerClockRead = 16;
   TimePoint now{};
   for (std::uint64_t n = 0; n < count && stop.stopped() == 0; ++n) {
-    if (pace.limited() || n % shareOneClock == 0) {
+    if (pace.limited() || n % kRecordsPerClockRead == 0) {
       pace.await(n, [&stop] { return stop.stopped() != 0; });
       now = Pace::Clock::now();
     }

@@ -52,7 +52,8 @@ class SharePerfTest {
     inParallel(&SharePerfTest::read);
     report(start);
     inParallel(&SharePerfTest::finish);
-    return stop_.stopped() != 0 ? stop_.exitCode() : hasFailed_ ? 1 : 0;
+    if (stop_.stopped() != 0) return stop_.exitCode();
+    return hasFailed_ ? 1 : 0;
   }
 
  private:

@@ -160,7 +160,7 @@ int runMetadataQuorum(const Arguments& arguments) {
       throw ToolError(
           "You must supply the configuration file of the controller you are adding when using add-controller.");
     controller = controllerOf(properties);
-    std::erase_if(properties, [](const auto& one) { return !isForClients(one.first); });
+    std::erase_if(properties, [](const auto& property) { return !isForClients(property.first); });
   }
   Admin admin(adminConfig(arguments, std::move(properties), "klamm-metadata-quorum"));
   if (verb == "describe")

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <tuple>
+#include <compare>
 #include <utility>
 
 #include "common/lists.h"
@@ -43,17 +43,32 @@ class Placer {
   }
 
  private:
-  using Cost = std::tuple<bool, int, int, int, std::int32_t>;  ///< the most important criterion first
+  /// The most important criterion comes first.
+  struct Cost {
+    bool isChosen = false;
+    int chosenInRack = 0;
+    int leaders = 0;  ///< counts only for the first replica
+    int replicas = 0;
+    int successions = 0;  ///< see successors_
+    std::int32_t brokerId = 0;
+
+    auto operator<=>(const Cost&) const = default;
+  };
 
   Cost cost(const Node& broker, const std::vector<Node>& chosen) {
-    if (chosen.empty()) return {false, 0, leaders_[broker.id], replicas_[broker.id], broker.id};
+    if (chosen.empty())
+      return {.leaders = leaders_[broker.id], .replicas = replicas_[broker.id], .brokerId = broker.id};
     bool isChosen = false;
     int inRack = 0;
     for (const Node& other : chosen) {
       if (other.id == broker.id) isChosen = true;
       if (other.rack == broker.rack) ++inRack;
     }
-    return {isChosen, inRack, replicas_[broker.id], successors_[{chosen.front().id, broker.id}], broker.id};
+    return {.isChosen = isChosen,
+            .chosenInRack = inRack,
+            .replicas = replicas_[broker.id],
+            .successions = successors_[{chosen.front().id, broker.id}],
+            .brokerId = broker.id};
   }
 
   const std::vector<Node>& brokers_;
@@ -144,9 +159,10 @@ ConfigChanges replicationThrottles(const ActiveReassignments& active, const Assi
   for (const auto& [partition, move] : movesOf(active, current, target)) {
     std::set<std::int32_t> involved = move.sources;
     involved.insert(move.targets.begin(), move.targets.end());
-    for (const std::int32_t id : involved)
-      (move.sources.contains(id) ? leaders : followers)[partition.topic].insert(
-          fmt::format("{}:{}", partition.partition, id));
+    for (const std::int32_t id : involved) {
+      auto& throttled = move.sources.contains(id) ? leaders : followers;
+      throttled[partition.topic].insert(fmt::format("{}:{}", partition.partition, id));
+    }
     brokers.merge(involved);
   }
   ConfigChanges changes;

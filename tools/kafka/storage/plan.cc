@@ -85,8 +85,8 @@ std::string featureNames() {
 protocol::VotersRecord parseVoters(const std::string& text, const std::string& listener) {
   protocol::VotersRecord voters;
   std::set<std::int32_t> ids;
-  for (const std::string& one : splitList(text)) {
-    voters.voters.push_back(parseVoter(one, listener));
+  for (const std::string& voterText : splitList(text)) {
+    voters.voters.push_back(parseVoter(voterText, listener));
     const std::int32_t id = voters.voters.back().voterId;
     if (!ids.insert(id).second) throw ToolError(fmt::format("Node id {} was specified more than once.", id));
   }

@@ -168,9 +168,9 @@ int info(const Arguments& arguments) {
     else if (first->nodeId != owner->nodeId)
       problems.emplace_back("Mismatched node IDs between storage directories.");
   }
-  const auto list = [](std::string_view one, std::string_view several, const std::vector<std::string>& lines) {
+  const auto list = [](std::string_view singular, std::string_view plural, const std::vector<std::string>& lines) {
     if (lines.empty()) return;
-    print(fmt::format("{}\n  {}\n\n", lines.size() == 1 ? one : several, fmt::join(lines, "\n  ")));
+    print(fmt::format("{}\n  {}\n\n", lines.size() == 1 ? singular : plural, fmt::join(lines, "\n  ")));
   };
   list("Found log directory:", "Found log directories:", found);
   if (first)

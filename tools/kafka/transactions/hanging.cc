@@ -67,9 +67,11 @@ std::vector<OpenTransaction> findHanging(Admin& admin, const HangingSearch& sear
   std::vector<OpenTransaction> open = idleTransactions(admin, search);
   if (open.empty()) return open;
   std::set<std::int64_t> producerIds;
-  for (const OpenTransaction& one : open) producerIds.insert(one.producer.producerId);
+  for (const OpenTransaction& transaction : open) producerIds.insert(transaction.producer.producerId);
   const auto known = coordinated(admin, producerIds);
-  std::erase_if(open, [&](const auto& one) { return known.contains({one.producer.producerId, one.partition}); });
+  std::erase_if(open, [&](const auto& transaction) {
+    return known.contains({transaction.producer.producerId, transaction.partition});
+  });
   return open;
 }
 

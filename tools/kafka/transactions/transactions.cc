@@ -92,8 +92,8 @@ void printTransactions(Admin& admin, const Arguments& arguments) {
   TransactionFilter filter{.transactionalIdPattern = arguments.textOr("transactional-id-pattern", "")};
   if (const auto duration = arguments.int64("duration-filter")) filter.longerThan = Millis(*duration);
   std::vector<TableRow> rows{{"TransactionalId", "Coordinator", "ProducerId", "TransactionState"}};
-  for (const auto& one : attempt("list transactions", [&] { return admin.listTransactions(filter).get(); }))
-    rows.push_back(rowOf(one.transactionalId, one.coordinatorId, one.producerId, one.state));
+  for (const auto& listing : attempt("list transactions", [&] { return admin.listTransactions(filter).get(); }))
+    rows.push_back(rowOf(listing.transactionalId, listing.coordinatorId, listing.producerId, listing.state));
   print(tabbedTable(rows));
 }
 
@@ -119,9 +119,10 @@ void printTransaction(Admin& admin, const Arguments& arguments) {
 void printProducers(Admin& admin, const Arguments& arguments) {
   std::vector<TableRow> rows{{"ProducerId", "ProducerEpoch", "LatestCoordinatorEpoch", "LastSequence", "LastTimestamp",
                               "CurrentTransactionStartOffset"}};
-  for (const ProducerState& one : producersOf(admin, requiredPartition(arguments), arguments.int32("broker-id"))) {
-    rows.push_back(rowOf(one.producerId, one.producerEpoch, one.coordinatorEpoch.value_or(-1), one.lastSequence,
-                         one.lastTimestamp, orNone(one.currentTransactionStartOffset)));
+  for (const ProducerState& producer : producersOf(admin, requiredPartition(arguments), arguments.int32("broker-id"))) {
+    rows.push_back(rowOf(producer.producerId, producer.producerEpoch, producer.coordinatorEpoch.value_or(-1),
+                         producer.lastSequence, producer.lastTimestamp,
+                         orNone(producer.currentTransactionStartOffset)));
   }
   print(tabbedTable(rows));
 }
@@ -129,12 +130,12 @@ void printProducers(Admin& admin, const Arguments& arguments) {
 AbortTransactionSpec transactionToAbort(Admin& admin, const Arguments& arguments) {
   const TopicPartition partition = requiredPartition(arguments);
   if (const auto start = arguments.int64("start-offset")) {
-    for (const ProducerState& one : producersOf(admin, partition, std::nullopt)) {
-      if (one.currentTransactionStartOffset == start)
+    for (const ProducerState& producer : producersOf(admin, partition, std::nullopt)) {
+      if (producer.currentTransactionStartOffset == start)
         return {.partition = partition,
-                .producerId = one.producerId,
-                .producerEpoch = one.producerEpoch,
-                .coordinatorEpoch = one.coordinatorEpoch.value_or(0)};
+                .producerId = producer.producerId,
+                .producerEpoch = producer.producerEpoch,
+                .coordinatorEpoch = producer.coordinatorEpoch.value_or(0)};
     }
     throw ToolError(fmt::format("Could not find any open transactions starting at offset {} on partition {}", *start,
                                 partition.toString()));
@@ -166,10 +167,10 @@ void printHanging(Admin& admin, const Arguments& arguments) {
   const auto hanging = attempt("find hanging transactions", [&] { return findHanging(admin, search); });
   std::vector<TableRow> rows{{"Topic", "Partition", "ProducerId", "ProducerEpoch", "CoordinatorEpoch", "StartOffset",
                               "LastTimestamp", "Duration(min)"}};
-  for (const auto& [partition, one] : hanging) {
-    rows.push_back(rowOf(partition.topic, partition.partition, one.producerId, one.producerEpoch,
-                         one.coordinatorEpoch.value_or(-1), orNone(one.currentTransactionStartOffset),
-                         one.lastTimestamp, millisSince(one.lastTimestamp) / kMillisPerMinute));
+  for (const auto& [partition, producer] : hanging) {
+    rows.push_back(rowOf(partition.topic, partition.partition, producer.producerId, producer.producerEpoch,
+                         producer.coordinatorEpoch.value_or(-1), orNone(producer.currentTransactionStartOffset),
+                         producer.lastTimestamp, millisSince(producer.lastTimestamp) / kMillisPerMinute));
   }
   print(tabbedTable(rows));
 }

@@ -119,7 +119,8 @@ class VerifiableReading {
           consumer_.seek(partition, record.offset);  // not reported, so auto-commit must not cover it
           break;
         }
-        if (range.count++ == 0) range.minOffset = record.offset;
+        if (range.count == 0) range.minOffset = record.offset;
+        ++range.count;
         range.maxOffset = record.offset;
         if (limited_) --left_;
         if (verbose_) events_.recordData(record);

@@ -42,14 +42,14 @@ constexpr NamedAcknowledgement kAcknowledgements[] = {{"ACCEPT", AcknowledgeType
 std::vector<NamedAcknowledgement> ackPatternOf(const Arguments& arguments) {
   std::vector<NamedAcknowledgement> pattern;
   for (const std::string& word : splitList(arguments.textOr("ack-pattern", ""))) {
-    const auto* found = std::ranges::find_if(kAcknowledgements,
-                                             [&](const auto& one) { return lowerCase(one.name) == lowerCase(word); });
+    const auto* found = std::ranges::find_if(
+        kAcknowledgements, [&](const auto& known) { return lowerCase(known.name) == lowerCase(word); });
     if (found == std::end(kAcknowledgements))
       throw UsageError("--ack-pattern: '" + word + "' is not accept, release, reject or renew");
     pattern.push_back(*found);
   }
   if (!pattern.empty() &&
-      std::ranges::all_of(pattern, [](const auto& one) { return one.type == AcknowledgeType::Renew; }))
+      std::ranges::all_of(pattern, [](const auto& step) { return step.type == AcknowledgeType::Renew; }))
     throw UsageError("--ack-pattern needs an entry other than renew, or no record would ever finish");
   return pattern;
 }
