@@ -2,7 +2,7 @@
 
 #include "record/batch_builder.h"
 #include "sim/cluster/schedule.h"
-#include "sim/records/table_writer.h"
+#include "sim/records/compacted_topic_writer.h"
 
 namespace klamm::cluster_sim {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "sim/cluster/table.h"
+#include "sim/cluster/compacted_topic.h"
 
 namespace klamm::cluster_sim {
 namespace {

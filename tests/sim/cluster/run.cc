@@ -1,11 +1,11 @@
 #include "sim/cluster/run.h"
 
 #include "sim/cluster/applications.h"
+#include "sim/cluster/compacted_topic.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/job_queue.h"
 #include "sim/cluster/requests.h"
 #include "sim/cluster/share_group.h"
-#include "sim/cluster/table.h"
 #include "sim/cluster/transactions.h"
 
 namespace klamm::cluster_sim {

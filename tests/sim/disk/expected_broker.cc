@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "sim/records/table_writer.h"
+#include "sim/records/compacted_topic_writer.h"
 
 namespace klamm::disk_sim {
 

@@ -11,8 +11,8 @@
 #include "log/log_manager.h"
 #include "log/segment.h"
 #include "sim/disk/clients.h"
+#include "sim/disk/compacted_topic.h"
 #include "sim/disk/context.h"
-#include "sim/disk/table.h"
 
 namespace klamm::disk_sim {
 namespace {

@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "record/batch_builder.h"
+#include "sim/clients/workload/admin_app.h"
 #include "sim/clients/workload/budgets.h"
 #include "sim/clients/workload/context.h"
 #include "sim/clients/workload/faults.h"
 #include "sim/clients/workload/logs.h"
-#include "sim/clients/workload/manager.h"
 #include "sim/clients/workload/member.h"
 #include "sim/clients/workload/node_faults.h"
 #include "sim/clients/workload/processor.h"

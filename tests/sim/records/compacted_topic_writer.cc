@@ -1,4 +1,4 @@
-#include "sim/records/table_writer.h"
+#include "sim/records/compacted_topic_writer.h"
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "sim/cluster/invariants.h"
-#include "sim/records/table_writer.h"
+#include "sim/records/compacted_topic_writer.h"
 
 namespace klamm::cluster_sim {
 

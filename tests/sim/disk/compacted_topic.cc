@@ -1,4 +1,4 @@
-#include "sim/disk/table.h"
+#include "sim/disk/compacted_topic.h"
 
 #include <fmt/format.h>
 

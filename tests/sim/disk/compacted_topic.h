@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "sim/disk/context.h"
+#include "sim/records/compacted_topic_writer.h"
 #include "sim/records/log_history.h"
-#include "sim/records/table_writer.h"
 
 namespace klamm::disk_sim {
 

@@ -1,4 +1,4 @@
-#include "sim/clients/workload/manager.h"
+#include "sim/clients/workload/admin_app.h"
 
 #include "sim/clients/workload/clients.h"
 

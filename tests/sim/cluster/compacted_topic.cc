@@ -1,4 +1,4 @@
-#include "sim/cluster/table.h"
+#include "sim/cluster/compacted_topic.h"
 
 #include <algorithm>
 
