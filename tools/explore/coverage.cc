@@ -51,7 +51,7 @@ constexpr std::size_t kMaxListLength = 400;
 void Coverage::add(const Fault& fault, const Outcome& outcome) {
   if (first_.history.empty() && first_.events.empty())
     first_ = outcome;
-  else if (fault.kind == Kind::None)
+  else if (fault.kind == FaultKind::None)
     second_ = outcome.history;
   if (outcome.isReached) reached_.push_back(fault);
   for (const RecordedRequest& request : outcome.history) {
@@ -59,7 +59,7 @@ void Coverage::add(const Fault& fault, const Outcome& outcome) {
     if (request.api == "Produce" && fault.hits(request)) faulted_.insert(request.topics.begin(), request.topics.end());
   }
   changelogs_.insert(outcome.changelogs.begin(), outcome.changelogs.end());
-  if (outcome.stop == Stop::WhenIdle) ++idleStops_;
+  if (outcome.stop == StopReason::WhenIdle) ++idleStops_;
   written_.merge(topicsWrittenBy(outcome.history));
   longest_ = std::max(longest_, outcome.faultDuration);
 }
@@ -84,13 +84,13 @@ Coverage::Texts Coverage::kindsLeftOut() const {
   const std::set<std::string> apis = faultedApis();
   Requests requests = first_.history;
   for (RecordedRequest& request : requests) request.fault.clear();  // the planner would skip its API
-  std::set<Kind> kinds;
+  std::set<FaultKind> kinds;
   for (const Fault& fault :
        makePlan(requests, requests, {.apis = {apis.begin(), apis.end()}}, first_.replicated).faults)
     kinds.insert(fault.kind);
   for (const Fault& fault : reached_) kinds.erase(fault.kind);
   Texts names;
-  for (const Kind kind : kinds) names.emplace_back(nameOf(kind));
+  for (const FaultKind kind : kinds) names.emplace_back(nameOf(kind));
   return names;
 }
 

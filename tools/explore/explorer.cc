@@ -49,7 +49,7 @@ std::optional<Fault> Explorer::next() {
 std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
   --running_;
   report_.notes.insert(outcome.notes.begin(), outcome.notes.end());
-  const bool isMissed = !outcome.isReached && fault.kind != Kind::None;
+  const bool isMissed = !outcome.isReached && fault.kind != FaultKind::None;
   std::string verdict = verdictOf(outcome, isMissed);
   if (outcome.error) {
     if (!report_.error) report_.error = outcome.error;
@@ -61,22 +61,22 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
     addBaseline(fault, outcome);
   } else {
     coverage_.add(fault, outcome);
-    Tally& tally = tallies_[fault.text()];
-    ++tally.runs;
-    if (tally.runs > 1) verdict += fmt::format(" (attempt {})", tally.runs);
+    RunCounts& counts = runCounts_[fault.text()];
+    ++counts.runs;
+    if (counts.runs > 1) verdict += fmt::format(" (attempt {})", counts.runs);
     if (outcome.failure) {
-      ++tally.failures;
-      if (tally.failures == 1) addFailure(fault, outcome);
+      ++counts.failures;
+      if (counts.failures == 1) addFailure(fault, outcome);
     } else if (!isMissed) {
-      ++tally.passes;
-    } else if (tally.runs == 1 && !replay_) {
+      ++counts.passes;
+    } else if (counts.runs == 1 && !replay_) {
       queue_.push_back(fault);
     }
   }
   ++finished_;
   return fmt::format("[{}/{}] {}: {}", finished_,
                      isPlanned_ ? std::to_string(finished_ + running_ + queue_.size()) : "?",
-                     fault.kind == Kind::None ? "without a fault" : fault.text(), verdict);
+                     fault.kind == FaultKind::None ? "without a fault" : fault.text(), verdict);
 }
 
 void Explorer::addBaseline(const Fault& fault, const Outcome& outcome) {
@@ -139,17 +139,17 @@ std::string Explorer::replayCommand(const Fault& fault) const {
 
 Report Explorer::report() const {
   Report report = report_;
-  for (const auto& [fault, tally] : tallies_) {
-    if (tally.passes + tally.failures == 0) {
+  for (const auto& [fault, counts] : runCounts_) {
+    if (counts.passes + counts.failures == 0) {
       report.unreached.push_back(fault);
       continue;
     }
-    report.runs += replay_ ? tally.passes + tally.failures : 1;
-    report.failed += replay_ ? tally.failures : tally.failures > 0;
+    report.runs += replay_ ? counts.passes + counts.failures : 1;
+    report.failed += replay_ ? counts.failures : counts.failures > 0;
   }
   for (Finding& finding : report.findings) {
-    finding.attempts = tallies_.at(finding.fault.text()).runs;
-    finding.failures = tallies_.at(finding.fault.text()).failures;
+    finding.attempts = runCounts_.at(finding.fault.text()).runs;
+    finding.failures = runCounts_.at(finding.fault.text()).failures;
   }
   report.untried = coverage_.untried();
   if (report.runs == 0 && !report.error) report.error = {"no fault was reached"};

@@ -42,7 +42,7 @@ class Explorer {
   [[nodiscard]] Report report() const;
 
  private:
-  struct Tally {
+  struct RunCounts {
     int runs = 0;
     int passes = 0;
     int failures = 0;
@@ -62,7 +62,7 @@ class Explorer {
   std::deque<Fault> queue_;
   std::size_t running_ = 0;
   std::size_t finished_ = 0;
-  std::map<std::string, Tally> tallies_;  ///< by Fault::text()
+  std::map<std::string, RunCounts> runCounts_;  ///< by Fault::text()
   Report report_;
 };
 

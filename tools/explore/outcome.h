@@ -20,7 +20,7 @@ struct Failure {
 };
 
 /// Why the explorer has stopped a service.
-enum class Stop : std::uint8_t { Never, WithoutLag, WithChangelogLag, WhenIdle };
+enum class StopReason : std::uint8_t { Never, WithoutLag, WithChangelogLag, WhenIdle };
 
 /// An action of the explorer, such as a restart.
 struct Event {
@@ -32,7 +32,7 @@ struct Outcome {
   Failure failure = {};
   Failure error = {};  ///< of the setup or the cluster, which ends the exploration
   bool isReached = false;
-  Stop stop = Stop::Never;
+  StopReason stop = StopReason::Never;
   Requests history = {};  ///< the program's requests
   std::vector<Event> events = {};
   Separation separation = Separation::None;
@@ -50,7 +50,7 @@ struct Outcome {
   [[nodiscard]] bool hasRequests() const { return !history.empty(); }
   /// Returns true if the result may be due to the explorer rather than to the program.
   [[nodiscard]] bool mayHaveWaitedTooLittle() const {
-    return wasFenced || (failure && (stop == Stop::WhenIdle || wasHitWhileStopping));
+    return wasFenced || (failure && (stop == StopReason::WhenIdle || wasHitWhileStopping));
   }
 };
 

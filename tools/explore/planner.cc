@@ -23,21 +23,21 @@ using Names = std::set<std::string, std::greater<>>;  // the empty name comes la
 constexpr std::string_view kNoFault = "none";
 
 struct NamedKind {
-  Kind kind;
+  FaultKind kind;
   std::string_view name;
 };
 
 constexpr NamedKind kFaultNames[] = {
-    {Kind::LoseRequest, "lose-request"},
-    {Kind::LoseResponse, "lose-response"},
-    {Kind::KillNode, "kill-node"},
-    {Kind::Reject, "reject"},
-    {Kind::Evict, "evict"},
-    {Kind::CrashBefore, "crash-before"},
-    {Kind::CrashAfter, "crash-after"},
-    {Kind::KillLeader, "kill-leader"},
-    {Kind::RejectLong, "reject-long"},
-    {Kind::CrashInHang, "crash-in-hang"},
+    {FaultKind::LoseRequest, "lose-request"},
+    {FaultKind::LoseResponse, "lose-response"},
+    {FaultKind::KillNode, "kill-node"},
+    {FaultKind::Reject, "reject"},
+    {FaultKind::Evict, "evict"},
+    {FaultKind::CrashBefore, "crash-before"},
+    {FaultKind::CrashAfter, "crash-after"},
+    {FaultKind::KillLeader, "kill-leader"},
+    {FaultKind::RejectLong, "reject-long"},
+    {FaultKind::CrashInHang, "crash-in-hang"},
 };
 
 /// The number of other requests depends on timing.
@@ -57,7 +57,7 @@ constexpr std::pair<std::string_view, std::string_view> kRejections[] = {
   return request.api == api || (api == "ShareAcknowledge" && request.detail.starts_with("acknowledge"));
 }
 
-[[nodiscard]] Kind kindNamed(std::string_view name) {
+[[nodiscard]] FaultKind kindNamed(std::string_view name) {
   std::vector<std::string_view> known;
   for (const NamedKind& row : kFaultNames) {
     if (row.name == name) return row.kind;
@@ -103,7 +103,7 @@ class Planner {
     if (points_.empty())
       plan_.notes.insert(fmt::format("The explorer looked for {}. If the program only reads, select the API Fetch.",
                                      fmt::join(apis, ", ")));
-    if (leaderPoints_.empty() && isListed(selection_.faults, nameOf(Kind::KillLeader)))
+    if (leaderPoints_.empty() && isListed(selection_.faults, nameOf(FaultKind::KillLeader)))
       plan_.notes.insert("kill-leader needs a write with acks=1 to a topic with replicas on several nodes.");
     for (const std::string& client : selection_.clients)
       if (!clientsOf(first_).contains(client)) plan_.notes.insert(fmt::format("No client has the id {}.", client));
@@ -112,7 +112,7 @@ class Planner {
 
  private:
   /// Faults without a kind, by the number of their request in the first run.
-  using Points = std::map<std::int64_t, Fault>;
+  using InjectionPoints = std::map<std::int64_t, Fault>;
 
   void addApi(const std::string& api) {
     const Requests sent = seriesIn(first_, {.api = api});
@@ -135,8 +135,8 @@ class Planner {
     const Requests sent = seriesIn(first_, point);
     const auto sentInSecondRun = std::ssize(seriesIn(second_, point));
     const auto count = selection_.all ? std::ssize(sent) : sentInSecondRun;
-    Points own;  // a series without a name also counts those with one
-    Points unsafe;
+    InjectionPoints own;  // a series without a name also counts those with one
+    InjectionPoints unsafe;
     for (const RecordedRequest& request : sent) {
       ++point.ordinal;
       const bool isNew = covered_.insert(request.number).second;
@@ -150,24 +150,24 @@ class Planner {
     leaderPoints_.merge(sampleOf(unsafe));
   }
 
-  [[nodiscard]] Points sampleOf(Points points) const {
+  [[nodiscard]] InjectionPoints sampleOf(InjectionPoints points) const {
     if (!selection_.all && points.size() > 3) points.erase(std::next(points.begin(), 2), std::prev(points.end()));
     return points;
   }
 
   /// The long faults come last, so that the quick findings show first.
   void addFaults() {
-    using enum Kind;
+    using enum FaultKind;
     const auto joined = std::ranges::find_if(first_, isJoin);
     for (const auto& [number, point] : points_)
-      for (const Kind kind : {LoseRequest, LoseResponse, KillNode, Reject, Evict, CrashBefore, CrashAfter})
+      for (const FaultKind kind : {LoseRequest, LoseResponse, KillNode, Reject, Evict, CrashBefore, CrashAfter})
         if (kind != Evict || (joined != first_.end() && joined->number < number)) addFault(kind, point);
     for (const auto& [number, point] : leaderPoints_) addFault(KillLeader, point);
     for (const Fault& point : longPoints_)
-      for (const Kind kind : {RejectLong, CrashInHang}) addFault(kind, point);
+      for (const FaultKind kind : {RejectLong, CrashInHang}) addFault(kind, point);
   }
 
-  void addFault(Kind kind, Fault fault) {
+  void addFault(FaultKind kind, Fault fault) {
     fault.kind = kind;
     if (!selection_.faults.empty() && !isListed(selection_.faults, nameOf(kind))) return;
     if (!fault.isRejection() || !rejectionOf(fault.api).empty()) plan_.faults.push_back(fault);
@@ -177,8 +177,8 @@ class Planner {
   const Requests& second_;
   const Selection& selection_;
   const Topics& replicated_;
-  Points points_;  ///< a request that belongs to several series appears once
-  Points leaderPoints_;
+  InjectionPoints points_;  ///< a request that belongs to several series appears once
+  InjectionPoints leaderPoints_;
   std::vector<Fault> longPoints_;
   std::set<std::int64_t> covered_;  ///< the requests of all series so far
   Plan plan_;
@@ -205,13 +205,14 @@ Fault Fault::parse(std::string_view text) {
   if (!isValid) rejectOption(fmt::format("expected a fault such as 'evict Produce#2 client=billing', got '{}'", text));
   checkApi(fault.api);
   if (fault.isRejection() && rejectionOf(fault.api).empty()) rejectOption("cannot reject " + fault.api);
-  if (fault.kind == Kind::KillLeader && fault.api != "Produce") rejectOption("kill-leader applies only to Produce");
+  if (fault.kind == FaultKind::KillLeader && fault.api != "Produce")
+    rejectOption("kill-leader applies only to Produce");
   return fault;
 }
 
 std::string Fault::text() const {
   const std::string_view name = nameOf(kind);
-  return kind == Kind::None ? std::string(name) : fmt::format("{} {}#{}{}", name, api, ordinal, filter());
+  return kind == FaultKind::None ? std::string(name) : fmt::format("{} {}#{}{}", name, api, ordinal, filter());
 }
 
 std::string Fault::filter() const {
@@ -244,10 +245,10 @@ Plan makePlan(const Requests& first, const Requests& second, const Selection& se
   return Planner(first, second, selection, replicated).plan();
 }
 
-std::string_view nameOf(Kind kind) {
+std::string_view nameOf(FaultKind kind) {
   for (const NamedKind& row : kFaultNames)
     if (row.kind == kind) return row.name;
-  KLAMM_CHECK(kind == Kind::None);
+  KLAMM_CHECK(kind == FaultKind::None);
   return kNoFault;
 }
 

@@ -19,7 +19,7 @@ using broker::RecordedRequest;
 using Requests = std::vector<RecordedRequest>;
 using Topics = std::set<std::string>;
 
-enum class Kind : std::uint8_t {
+enum class FaultKind : std::uint8_t {
   None,
   LoseRequest,
   LoseResponse,
@@ -41,7 +41,7 @@ enum class Separation : std::uint8_t { None, Function, Process };
 
 /// One fault at one request, written as "crash-before Produce#2 client=billing", or "none".
 struct Fault {
-  Kind kind = Kind::None;
+  FaultKind kind = FaultKind::None;
   std::string api = {};
   int ordinal = 0;          ///< from 1, among the requests that counts() accepts
   std::string client = {};  ///< empty: any
@@ -60,11 +60,11 @@ struct Fault {
   [[nodiscard]] bool hits(const RecordedRequest& request) const { return counts(request) && !request.fault.empty(); }
   [[nodiscard]] std::optional<RecordedRequest> firstHitIn(const Requests& requests) const;
   [[nodiscard]] bool isCrash() const {
-    return kind == Kind::CrashBefore || kind == Kind::CrashAfter || kind == Kind::CrashInHang;
+    return kind == FaultKind::CrashBefore || kind == FaultKind::CrashAfter || kind == FaultKind::CrashInHang;
   }
-  [[nodiscard]] bool isRejection() const { return kind == Kind::Reject || kind == Kind::RejectLong; }
+  [[nodiscard]] bool isRejection() const { return kind == FaultKind::Reject || kind == FaultKind::RejectLong; }
   /// Returns true if it also hits the following requests, for kLongFault or until the program exits.
-  [[nodiscard]] bool isLong() const { return kind == Kind::RejectLong || kind == Kind::CrashInHang; }
+  [[nodiscard]] bool isLong() const { return kind == FaultKind::RejectLong || kind == FaultKind::CrashInHang; }
   [[nodiscard]] Separation needs() const;
 };
 
@@ -89,7 +89,7 @@ struct Plan {
 [[nodiscard]] Plan makePlan(const Requests& first, const Requests& second, const Selection& selection,
                             const Topics& replicated);
 
-[[nodiscard]] std::string_view nameOf(Kind kind);
+[[nodiscard]] std::string_view nameOf(FaultKind kind);
 /// Returns the requests that `series` counts.
 [[nodiscard]] Requests seriesIn(const Requests& requests, const Fault& series);
 [[nodiscard]] bool namesAnyOf(const RecordedRequest& request, const Topics& topics);

@@ -24,8 +24,8 @@ constexpr std::size_t kLinesAfter = 7;
 constexpr std::size_t kLinesAroundEvent = 2;
 constexpr std::size_t kOutputLines = 12;
 
-struct Wording {
-  Kind kind;
+struct FaultWording {
+  FaultKind kind;
   /// {0} is the request, {1} "stored" or "applied", {2} the node, {3} the error and {4} the duration.
   std::string_view clause;
   std::string_view mark;  ///< in the timeline
@@ -49,58 +49,58 @@ constexpr std::string_view kEvictionHint =
 
 constexpr std::string_view kEvictionErrors[] = {"UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"};
 
-constexpr Wording kWordings[] = {
-    {.kind = Kind::LoseRequest,
+constexpr FaultWording kWordings[] = {
+    {.kind = FaultKind::LoseRequest,
      .clause = "The program's {0} was lost with its connection",
      .mark = "lost",
      .produceHint =
          "Let the producer retry, with enable.idempotence to keep the order, and check the result of every send.",
      .otherHint = "Not every client repeats a lost request. Check the result of the call, and retry it."},
-    {.kind = Kind::LoseResponse,
+    {.kind = FaultKind::LoseResponse,
      .clause = "The response to the program's {0} was lost",
      .mark = "applied, but its response is lost",
      .produceHint = kResendHint,
      .otherHint = kUnknownHint},
-    {.kind = Kind::KillNode,
+    {.kind = FaultKind::KillNode,
      .clause = "Node {2} {1} the program's {0} but died before it responded",
      .mark = "applied, but gets no response",
      .produceHint = kResendHint,
      .otherHint = kUnknownHint},
-    {.kind = Kind::Reject,
+    {.kind = FaultKind::Reject,
      .clause = "The program's {0} was rejected with {3}",
      .mark = "rejected",
      .produceHint =
          "Check the result of every send before you commit its input. flush() can succeed although a send has failed.",
      .otherHint = kRewindHint},
-    {.kind = Kind::Evict,
+    {.kind = FaultKind::Evict,
      .clause = "The program was removed from its group just before its {0} arrived",
      .mark = "arrives after the removal",
      .produceHint = kEvictHint,
      .otherHint = kEvictHint},
-    {.kind = Kind::CrashBefore,
+    {.kind = FaultKind::CrashBefore,
      .clause = "The program crashed before its {0} was {1}",
      .mark = "never arrives",
      .produceHint =
          "A send is lost in a crash until it is acknowledged. Only then commit the input, or mark it as done.",
      .otherHint = kRepeatHint},
-    {.kind = Kind::CrashAfter,
+    {.kind = FaultKind::CrashAfter,
      .clause = "The program crashed just after its {0} was {1}",
      .mark = "applied",
      .produceHint = kRepeatHint,
      .otherHint =
          "A restart skips all committed input, and repeats the rest. Commit exactly the work that is durable."},
-    {.kind = Kind::KillLeader,
+    {.kind = FaultKind::KillLeader,
      .clause = "Node {2} acknowledged the program's {0} but died before a follower had it",
      .mark = "acknowledged, and then lost",
      .produceHint = "With acks=1, only the leader has a record when it responds. Use acks=all.",
      .otherHint = ""},
-    {.kind = Kind::RejectLong,
+    {.kind = FaultKind::RejectLong,
      .clause = "The program's {0} and all that followed were rejected with {3} for {4}",
      .mark = "the first to be rejected",
      .produceHint = "An error can outlast any number of retries. Never skip a failed send: keep trying, or exit before "
                     "you commit.",
      .otherHint = kRewindHint},
-    {.kind = Kind::CrashInHang,
+    {.kind = FaultKind::CrashInHang,
      .clause = "The program's {0} hung for {4} and was never {1}",
      .mark = "hangs, and never arrives",
      .produceHint = "Timeouts expire and automatic commits go on while a send hangs. Commit the input, or store its "
@@ -108,10 +108,10 @@ constexpr Wording kWordings[] = {
      .otherHint = kRepeatHint},
 };
 
-[[nodiscard]] Wording wordingOf(const Fault& fault) {
-  for (const Wording& wording : kWordings)
+[[nodiscard]] FaultWording wordingOf(const Fault& fault) {
+  for (const FaultWording& wording : kWordings)
     if (wording.kind == fault.kind) return wording;
-  KLAMM_CHECK(fault.kind == Kind::None);
+  KLAMM_CHECK(fault.kind == FaultKind::None);
   return {};
 }
 
@@ -119,12 +119,12 @@ constexpr Wording kWordings[] = {
   if (!outcome.hasRequests())
     return "No request reached the cluster. Its address changes with each run; a command finds it in "
            "KAFKA_BOOTSTRAP_SERVERS.";
-  if (outcome.stop == Stop::WithoutLag && !outcome.failure.isFinal)
+  if (outcome.stop == StopReason::WithoutLag && !outcome.failure.isFinal)
     return "The program may commit before its work is done, so that stopping it loses that work.";
-  if (outcome.stop == Stop::WithChangelogLag && !outcome.failure.isFinal)
+  if (outcome.stop == StopReason::WithChangelogLag && !outcome.failure.isFinal)
     return "The program was stopped with lag in a topic that it writes itself. If that topic is input, the program "
            "must commit it within half of the timeout.";
-  if (outcome.stop == Stop::Never && outcome.failure.isFinal && outcome.separation != Separation::Function)
+  if (outcome.stop == StopReason::Never && outcome.failure.isFinal && outcome.separation != Separation::Function)
     return "A service that never exits needs --until-committed (until_committed in pytest) with its group. It must "
            "read "
            "from the earliest offset, and commit the offset after its last record.";
@@ -132,13 +132,13 @@ constexpr Wording kWordings[] = {
 }
 
 [[nodiscard]] std::string_view hintOf(const Fault& fault, const Outcome& outcome) {
-  if (fault.kind == Kind::None) return hintWithoutFault(outcome);
+  if (fault.kind == FaultKind::None) return hintWithoutFault(outcome);
   if (!outcome.isReached) return "The test also fails without a fault. It may be flaky, or keep state between runs.";
-  if (outcome.failure.isFinal || outcome.stop == Stop::WhenIdle)
+  if (outcome.failure.isFinal || outcome.stop == StopReason::WhenIdle)
     return "The program has stalled. Look for a call without a timeout, a dead thread, or input that it has skipped.";
   if (const auto hit = fault.firstHitIn(outcome.history); hit && hit->detail == "acks=0")
     return "With acks=0, the producer never learns whether a record was stored. Use acks=all.";
-  if (fault.api == "OffsetCommit" && (fault.isRejection() || fault.kind == Kind::Evict))
+  if (fault.api == "OffsetCommit" && (fault.isRejection() || fault.kind == FaultKind::Evict))
     return "Any commit can fail, and its records then come again. Handle the error, and make repeating them harmless.";
   return fault.api == "Produce" ? wordingOf(fault).produceHint : wordingOf(fault).otherHint;
 }
@@ -217,7 +217,7 @@ constexpr Wording kWordings[] = {
 }
 
 [[nodiscard]] std::string summaryOf(const Fault& fault, const Outcome& outcome) {
-  if (fault.kind == Kind::None) return fmt::format("Without a fault, {}.", outcome.failure.what);
+  if (fault.kind == FaultKind::None) return fmt::format("Without a fault, {}.", outcome.failure.what);
   if (!outcome.isReached) return fmt::format("The fault was not reached, but {}.", outcome.failure.what);
   const RecordedRequest hit = fault.firstHitIn(outcome.history).value_or(RecordedRequest());
   std::string request = ordinalText(fault.ordinal) + " " + fault.api;
@@ -301,7 +301,7 @@ using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
       hasHit = true;
       keep(kLinesBefore, kLinesAfter);
       text += fmt::format("   <== {}", wordingOf(fault).mark);
-    } else if (fault.hits(request) && fault.kind == Kind::CrashInHang) {
+    } else if (fault.hits(request) && fault.kind == FaultKind::CrashInHang) {
       text += "   <== hangs too";
     }
     if (&request == eviction) {

@@ -11,7 +11,7 @@ constexpr std::string_view kFencingErrors[] = {"PRODUCER_FENCED", "INVALID_PRODU
 
 }  // namespace
 
-void LeftTransactions::add(const RecordedRequest& request, bool isHit) {
+void AbandonedTransactions::add(const RecordedRequest& request, bool isHit) {
   if (request.detail == "transactional" || request.api.find("Txn") != std::string::npos) {
     first_ = first_.value_or(request.time);
     if (request.api == "Produce") written_.insert(request.topics.begin(), request.topics.end());
@@ -24,16 +24,16 @@ void LeftTransactions::add(const RecordedRequest& request, bool isHit) {
   wasFenced_ |= aborted_ && request.time >= *aborted_ && isListed(kFencingErrors, request.error);
 }
 
-void LeftTransactions::leaveAt(std::int64_t time) {
+void AbandonedTransactions::leaveAt(std::int64_t time) {
   if (usesTransactions()) left_ = std::max(left_, time);
 }
 
-void LeftTransactions::endAt(std::int64_t time, bool hasAborted) {
+void AbandonedTransactions::endAt(std::int64_t time, bool hasAborted) {
   ended_ = left_;
   if (hasAborted && !aborted_) aborted_ = time;
 }
 
-bool LeftTransactions::isAbortDue(std::int64_t now, Millis limit, bool needsBoth) const {
+bool AbandonedTransactions::isAbortDue(std::int64_t now, Millis limit, bool needsBoth) const {
   const bool isAwaited = awaited_ > left_;
   const bool isOld = Millis(now - left_) >= limit;
   return mayBeOpen() && (needsBoth ? isAwaited && isOld : isAwaited || isOld);

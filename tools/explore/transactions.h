@@ -13,7 +13,7 @@ namespace klamm::explore {
 /// instead, and only that wait should be shortened. Times are milliseconds since 1970.
 ///
 /// Threading: one thread at a time. Pure: no clock, no I/O.
-class LeftTransactions {
+class AbandonedTransactions {
  public:
   /// Takes each request of the program, and may take it again with its error. `isHit` is true if it met the fault.
   void add(const RecordedRequest& request, bool isHit);

@@ -35,22 +35,22 @@ constexpr std::size_t kMaxRequests = 200'000;
 
 [[nodiscard]] std::string_view commandOf(const Fault& fault) {
   switch (fault.kind) {
-    case Kind::None:
+    case FaultKind::None:
       break;
-    case Kind::LoseRequest:
+    case FaultKind::LoseRequest:
       return "drop-requests";
-    case Kind::LoseResponse:
+    case FaultKind::LoseResponse:
       return "drop-responses";
-    case Kind::KillNode:
-    case Kind::CrashAfter:
+    case FaultKind::KillNode:
+    case FaultKind::CrashAfter:
       return "hold-responses";
-    case Kind::Reject:
-    case Kind::RejectLong:
+    case FaultKind::Reject:
+    case FaultKind::RejectLong:
       return "fail-requests";
-    case Kind::Evict:
-    case Kind::CrashBefore:
-    case Kind::KillLeader:
-    case Kind::CrashInHang:
+    case FaultKind::Evict:
+    case FaultKind::CrashBefore:
+    case FaultKind::KillLeader:
+    case FaultKind::CrashInHang:
       return "hold-requests";
   }
   return "";
@@ -203,11 +203,11 @@ void Trial::injectIfHeld(Millis timeout) {
 
 void Trial::inject(int node) {
   if (fault_.isCrash()) {
-    if (fault_.kind == Kind::CrashBefore) std::this_thread::sleep_for(kTimeToRunOn);
+    if (fault_.kind == FaultKind::CrashBefore) std::this_thread::sleep_for(kTimeToRunOn);
     isCrashDue_ = true;
-  } else if (fault_.kind == Kind::Evict) {
+  } else if (fault_.kind == FaultKind::Evict) {
     evict();
-  } else if (fault_.kind == Kind::KillLeader) {
+  } else if (fault_.kind == FaultKind::KillLeader) {
     killLeader(node);
   } else {
     killAndRestart(node, "release " + fault_.api);
@@ -350,7 +350,7 @@ void Trial::refresh() {
   const MutexLock lock(mutex_);
   for (const RecordedRequest& request : recent) {
     const bool isHit = fault_.hits(request);
-    const bool killsNode = fault_.kind == Kind::KillNode || fault_.kind == Kind::KillLeader;
+    const bool killsNode = fault_.kind == FaultKind::KillNode || fault_.kind == FaultKind::KillLeader;
     const bool mayLoseCommit = isHit && (fault_.api == "OffsetCommit" || fault_.api == "ShareAcknowledge" || killsNode);
     const bool isWork = hasDefaultApi(request) || isJoin(request);
     if (request.number > latest_ && (idleSince_ ? isWork : mayLoseCommit)) idleSince_ = systemClock().now();
@@ -398,7 +398,7 @@ bool Trial::hasGivenUpCommit() {
   return idleSince_ && systemClock().now() - *idleSince_ >= limit;
 }
 
-void Trial::addStop(Stop stop, std::string_view reason, const Topics& changelogs) {
+void Trial::addStop(StopReason stop, std::string_view reason, const Topics& changelogs) {
   stop_ = std::max(stop_, stop);
   stoppedAt_ = systemClock().wallMillis();
   changelogs_.insert(changelogs.begin(), changelogs.end());

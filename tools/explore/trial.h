@@ -65,7 +65,7 @@ class Trial {
   /// a part of its timeout. A correct service may leave a failed commit to its next record, which never comes.
   [[nodiscard]] bool hasGivenUpCommit();
   /// Records that the program gets SIGTERM, with the topics that were taken for changelogs.
-  void addStop(Stop stop, std::string_view reason, const Topics& changelogs);
+  void addStop(StopReason stop, std::string_view reason, const Topics& changelogs);
   /// Adds a line to the timeline.
   void addEvent(std::string text);
   /// Adds a sentence to the report.
@@ -97,7 +97,7 @@ class Trial {
   const Config client_;
   const Fault fault_;
   Thread watcher_;
-  Stop stop_ = Stop::Never;
+  StopReason stop_ = StopReason::Never;
   std::optional<std::int64_t> stoppedAt_;  ///< since open(), in milliseconds since 1970
   Topics changelogs_;
 
@@ -114,7 +114,7 @@ class Trial {
   // These belong to the watcher while it runs.
   bool isArmed_ = false;
   bool hasOverflowed_ = false;
-  LeftTransactions transactions_;
+  AbandonedTransactions transactions_;
   std::int64_t latest_ = 0;
   std::map<std::int64_t, RecordedRequest> requests_;
   Outcome outcome_;

@@ -80,7 +80,7 @@ TEST(Planner, RejectsMalformedFaults) {
 Report explored(const std::function<void(const Fault&, Outcome&)>& change) {
   Explorer explorer({.selection = {.faults = {"kill-node", "crash-after"}}, .beforeFault = "again "});
   while (const auto fault = explorer.next()) {
-    Outcome outcome{.isReached = fault->kind != Kind::None, .history = numbered(Requests(3, produce("it's")))};
+    Outcome outcome{.isReached = fault->kind != FaultKind::None, .history = numbered(Requests(3, produce("it's")))};
     if (outcome.isReached) change(*fault, outcome);
     explorer.finish(*fault, outcome);
   }
@@ -113,7 +113,7 @@ TEST(Explorer, NeverCountsAnUnreachedFaultAsPassed) {
 
 TEST(Explorer, BlamesAnIdleServiceOnlyAfterWaitingLonger) {
   const Report report = explored([](const Fault& fault, Outcome& outcome) {
-    outcome.stop = Stop::WhenIdle;
+    outcome.stop = StopReason::WhenIdle;
     if (!fault.waitsLonger || fault.ordinal == 3) outcome.failure = {"the check failed"};
   });
   EXPECT_TRUE(report.text().ends_with("3 runs, 1 failed\n")) << report.text();

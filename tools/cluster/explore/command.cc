@@ -161,7 +161,7 @@ class ExploreCommand {
   }
 
   [[nodiscard]] explore::Outcome runOnNewCluster(const explore::Fault& fault) const {
-    Launch start{{platform::programPath(), "cluster", "start", "--json", "--fault-port=0"}, ownEnvironment()};
+    LaunchOptions start{{platform::programPath(), "cluster", "start", "--json", "--fault-port=0"}, ownEnvironment()};
     for (const char* key : explore::kInternalPartitionKeys)
       start.command.push_back(fmt::format("--override={}=1", key));
     start.command.insert(start.command.end(), clusterOptions_.begin(), clusterOptions_.end());
@@ -184,7 +184,7 @@ class ExploreCommand {
     variables["KLAMM_RUN_DIR"] = runDirectory;
     variables.merge(ownEnvironment());
     const auto launch = [&](const std::vector<std::string>& command) {
-      return Launch{.command = command, .environment = variables, .showsOutput = arguments_.has("replay")};
+      return LaunchOptions{.command = command, .environment = variables, .showsOutput = arguments_.has("replay")};
     };
     std::optional<ProcessTree> setup;  // it may leave a database running for the other steps
     if (setup_)

@@ -32,7 +32,8 @@ void writeBytes(int descriptor, const void* bytes, std::size_t size) {
 /// Everything that exec needs. A forked child must not allocate.
 class Executable {
  public:
-  explicit Executable(const Launch& launch) : launch_(launch), problem_("cannot run " + launch.command.front() + ": ") {
+  explicit Executable(const LaunchOptions& launch)
+      : launch_(launch), problem_("cannot run " + launch.command.front() + ": ") {
     for (const auto& [name, value] : launch.environment) variables_.push_back(fmt::format("{}={}", name, value));
     for (std::vector<std::string>* list : {&launch_.command, &variables_}) {
       for (std::string& word : *list) pointers_.push_back(word.data());
@@ -58,14 +59,14 @@ class Executable {
   }
 
  private:
-  Launch launch_;
+  LaunchOptions launch_;
   std::string problem_;
   std::vector<std::string> variables_;
   std::vector<char*> pointers_;
 };
 
 /// Runs in the keeper's process, with all signals blocked except SIGCHLD.
-class Keeper {
+class KeeperProcess {
  public:
   [[noreturn]] void run(Executable& executable, int lastSignal) {
     ::setsid();
@@ -148,7 +149,7 @@ void ProcessTree::Pipe::close(int end) {
   if (ends[end] >= 0) ::close(std::exchange(ends[end], -1));
 }
 
-ProcessTree::ProcessTree(const Launch& launch) {
+ProcessTree::ProcessTree(const LaunchOptions& launch) {
   Executable executable(launch);
   const WithoutSignals blocked;
   keeper_ = ::fork();
@@ -159,7 +160,7 @@ ProcessTree::ProcessTree(const Launch& launch) {
     ::dup2(output_.ends[1], STDERR_FILENO);
     ::dup2(status_.ends[1], kStatusPipe);
     platform::closeFrom(kStatusPipe + 1);
-    Keeper().run(executable, launch.lastSignal);
+    KeeperProcess().run(executable, launch.lastSignal);
   }
   status_.close(1);
   ::fcntl(output_.ends[0], F_SETFL, O_NONBLOCK);

@@ -16,7 +16,7 @@
 
 namespace klamm::tools {
 
-struct Launch {
+struct LaunchOptions {
   std::vector<std::string> command = {};
   PropertyMap environment = {};  ///< all of it
   std::string directory = ".";
@@ -41,7 +41,7 @@ class ProcessTree {
   };
 
   /// Throws ToolError if there is no new process. A command that cannot be executed exits with code 127.
-  explicit ProcessTree(const Launch& launch);
+  explicit ProcessTree(const LaunchOptions& launch);
   /// Ends all processes and waits for them.
   ~ProcessTree();
 

@@ -119,9 +119,9 @@ class LagProbe {
 };
 
 /// One start of the program.
-class Incarnation {
+class ProgramInstance {
  public:
-  Incarnation(const Program& program, explore::Trial& trial) : program_(program), trial_(trial) {
+  ProgramInstance(const Program& program, explore::Trial& trial) : program_(program), trial_(trial) {
     if (!program.untilCommitted.empty()) probe_.emplace(trial.client());
   }
 
@@ -150,15 +150,15 @@ class Incarnation {
     nextProbe_ = now + kLagInterval;
     if (lag_.ownTopics != previous.ownTopics || trial_.isFaultLasting()) ownTopicsSince_ = now;
     if (lag_.reason.empty())
-      stop(explore::Stop::WithoutLag, "it has committed all its input");
+      stop(explore::StopReason::WithoutLag, "it has committed all its input");
     else if (!lag_.ownTopics.empty() && now - ownTopicsSince_ >= trial_.waitForFirstCommit(lag_.ownTopics))
-      stop(explore::Stop::WithChangelogLag,
+      stop(explore::StopReason::WithChangelogLag,
            fmt::format("it has committed all but its own writes to {}", fmt::join(lag_.ownTopics, ", ")));
     else if (lag_.ownTopics.empty() && program_.separation != explore::Separation::None && trial_.hasGivenUpCommit())
-      stop(explore::Stop::WhenIdle, "it is idle, although " + lag_.reason);
+      stop(explore::StopReason::WhenIdle, "it is idle, although " + lag_.reason);
   }
 
-  void stop(explore::Stop why, const std::string& reason) {
+  void stop(explore::StopReason why, const std::string& reason) {
     if (!trial_.allowsStop()) return;
     isStopping_ = true;
     trial_.addStop(why, reason, lag_.ownTopics);
@@ -220,7 +220,7 @@ Failure awaitCommand(std::string_view name, ProcessTree& tree, const CommandLimi
 
 Failure Program::run(explore::Trial& trial) const {
   return trial.supervise(separation, limits.timeout,
-                         [&](Millis timeout) { return Incarnation(*this, trial).run(timeout); });
+                         [&](Millis timeout) { return ProgramInstance(*this, trial).run(timeout); });
 }
 
 }  // namespace klamm::tools

@@ -23,7 +23,7 @@ struct CommandLimits {
 
 /// The code under test.
 struct Program {
-  Launch launch;
+  LaunchOptions launch;
   CommandLimits limits;
   explore::Separation separation = explore::Separation::Process;
   std::vector<std::string> untilCommitted = {};  ///< it gets SIGTERM when these groups have no lag
