@@ -57,17 +57,17 @@ TEST(DateFormat, MatchesJavasSimpleDateFormat) {
 }
 
 TEST(Pace, WaitsUntilARoundIsDueOrUntilStopped) {
-  const auto past = Pace::Clock::now() - std::chrono::hours(1);
+  const auto past = ThroughputThrottler::Clock::now() - std::chrono::hours(1);
   const auto never = [] { return false; };
-  Pace(-1, past).await(1'000'000'000, never);
-  Pace(1000, past).await(1000, never);  // long overdue
+  ThroughputThrottler(-1, past).await(1'000'000'000, never);
+  ThroughputThrottler(1000, past).await(1000, never);  // long overdue
   int calls = 0;
   // This round is far in the future, so only a stop ends the wait.
-  Pace(1, past).await(1'000'000, [&calls] {
+  ThroughputThrottler(1, past).await(1'000'000, [&calls] {
     ++calls;
     return true;
   });
-  Pace(0, past).await(0, [&calls] {
+  ThroughputThrottler(0, past).await(0, [&calls] {
     ++calls;
     return calls > 1;
   });

@@ -79,9 +79,9 @@ PropertyMap perfConsumerProperties(const Arguments& arguments) {
 }
 
 /// The loop that reads and prints. Threading: one thread.
-class PerfTest {
+class ConsumerPerfTest {
  public:
-  PerfTest(ByteConsumer& consumer, const Arguments& arguments) : consumer_(consumer), plan_(arguments) {}
+  ConsumerPerfTest(ByteConsumer& consumer, const Arguments& arguments) : consumer_(consumer), settings_(arguments) {}
 
   void run(const Arguments& arguments, const StopSignal& stop) {
     if (!arguments.has("hide-header")) printHeader();
@@ -94,22 +94,22 @@ class PerfTest {
     ReadTotals window = start;
     now_ = start;
     SystemTime last = start.at;
-    while (now_.records < plan_.wanted && stop.stopped() == 0) {
+    while (now_.records < settings_.wanted && stop.stopped() == 0) {
       const auto records = consumer_.poll(Millis(100));
       now_.add(records);
       now_.at = std::chrono::system_clock::now();
       now_.rebalanceMillis = rebalances_->waited();
       if (!records.isEmpty())
         last = now_.at;
-      else if (millisBetween(last, now_.at) > plan_.timeout)
+      else if (millisBetween(last, now_.at) > settings_.timeout)
         break;
-      if (plan_.detailed && millisBetween(window.at, now_.at) >= plan_.interval)
+      if (settings_.detailed && millisBetween(window.at, now_.at) >= settings_.interval)
         printWindow(std::exchange(window, now_));
     }
-    if (now_.records < plan_.wanted && stop.stopped() == 0) plan_.warnOfTimeout();
-    if (!plan_.detailed)
-      print(
-          fmt::format("{}, {}, {}\n", plan_.dates.format(start.at), plan_.dates.format(now_.at), columns(start, now_)));
+    if (now_.records < settings_.wanted && stop.stopped() == 0) settings_.warnOfTimeout();
+    if (!settings_.detailed)
+      print(fmt::format("{}, {}, {}\n", settings_.dates.format(start.at), settings_.dates.format(now_.at),
+                        columns(start, now_)));
   }
 
  private:
@@ -117,14 +117,14 @@ class PerfTest {
     print(
         fmt::format("{}data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
                     "fetch.MB.sec, fetch.nMsg.sec\n",
-                    plan_.detailed ? "time, threadId, " : "start.time, end.time, "));
+                    settings_.detailed ? "time, threadId, " : "start.time, end.time, "));
   }
   void printWindow(const ReadTotals& window) const {
-    print(fmt::format("{}, 0, {}\n", plan_.dates.format(now_.at), columns(window, now_)));
+    print(fmt::format("{}, 0, {}\n", settings_.dates.format(now_.at), columns(window, now_)));
   }
 
   ByteConsumer& consumer_;
-  const ReadingPlan plan_;
+  const ConsumerPerfSettings settings_;
   ReadTotals now_;
   std::shared_ptr<RebalanceClock> rebalances_ = std::make_shared<RebalanceClock>();
 };
@@ -134,7 +134,7 @@ int runConsumerPerfTest(const Arguments& arguments) {
     throw UsageError("Exactly one of the following arguments is required: [topic], [include]");
   ByteConsumer consumer(clientConfig(perfConsumerProperties(arguments), ClientKind::Consumer));
   const StopSignal stop([](void* waiting) noexcept { static_cast<ByteConsumer*>(waiting)->wakeup(); }, &consumer);
-  PerfTest test(consumer, arguments);
+  ConsumerPerfTest test(consumer, arguments);
   try {
     test.run(arguments, stop);
   } catch (const WakeupException&) {

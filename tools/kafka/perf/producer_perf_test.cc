@@ -40,9 +40,9 @@ constexpr Option kProducerPerfOptions[] = {
 };
 
 /// Generates record values. Threading: one thread.
-class Payloads {
+class PayloadGenerator {
  public:
-  explicit Payloads(const Arguments& arguments) {
+  explicit PayloadGenerator(const Arguments& arguments) {
     const auto size = arguments.int32("record-size");
     const int given =
         (size ? 1 : 0) + (arguments.has("payload-file") ? 1 : 0) + (arguments.has("payload-monotonic") ? 1 : 0);
@@ -118,14 +118,14 @@ class Payloads {
 };
 
 /// Accumulates records, bytes and latencies over an interval. Threading: one thread at a time.
-class Tally {
+class IntervalStatistics {
  public:
-  explicit Tally(TimePoint start) : start_(start) {}
+  explicit IntervalStatistics(TimePoint start) : start_(start) {}
   void add(std::uint64_t records, std::uint64_t bytes, Micros delay) noexcept {
     bytes_ += bytes;
     delays_.add(delay, records);
   }
-  void add(const Tally& others) noexcept {
+  void add(const IntervalStatistics& others) noexcept {
     bytes_ += others.bytes_;
     delays_.add(others.delays_);
   }
@@ -173,16 +173,16 @@ class Statistics {
   /// `sent` is when send() was called. Records with the same send time all use the first one's latency, which saves
   /// clock reads.
   void acknowledged(TimePoint sent, std::size_t bytes) {
-    if (sent != run_.sent || hasWarmup_) beginRun(sent);
-    ++run_.records;
-    run_.bytes += bytes;
+    if (sent != burst_.sent || hasWarmup_) beginBurst(sent);
+    ++burst_.records;
+    burst_.bytes += bytes;
   }
   void failed(const Error& error) {
     ++failures_;
     if (error.code() != ErrorCode::Closed && failures_ <= kMaxErrorsShown) reportError(error.message());
   }
   void printTotal(TimePoint now) {
-    endRun();
+    endBurst();
     endWindow();
     all_.printTotal("", now);
     if (hasWarmup_ && warmupLeft_ == 0) steady_.printTotal("steady state ", now);
@@ -192,28 +192,28 @@ class Statistics {
  private:
   static constexpr std::uint64_t kMaxErrorsShown = 10;
   /// Records that were sent at one moment.
-  struct Run {
+  struct Burst {
     TimePoint sent = {};
     Micros delay = {};
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
   };
-  void beginRun(TimePoint sent) {
-    endRun();
-    if (sent != run_.sent) {
-      now_ = Pace::Clock::now();
+  void beginBurst(TimePoint sent) {
+    endBurst();
+    if (sent != burst_.sent) {
+      now_ = ThroughputThrottler::Clock::now();
       if (now_ - window_.start() >= interval_) {
         window_.printWindow(now_);
         endWindow();
       }
     }
-    run_ = {.sent = sent, .delay = std::chrono::duration_cast<Micros>(now_ - sent)};
+    burst_ = {.sent = sent, .delay = std::chrono::duration_cast<Micros>(now_ - sent)};
   }
-  void endRun() {
-    if (run_.records == 0) return;
-    window_.add(run_.records, run_.bytes, run_.delay);
+  void endBurst() {
+    if (burst_.records == 0) return;
+    window_.add(burst_.records, burst_.bytes, burst_.delay);
     if (hasWarmup_ && warmupLeft_ == 0) {
-      steady_.add(run_.records, run_.bytes, run_.delay);
+      steady_.add(burst_.records, burst_.bytes, burst_.delay);
     } else if (hasWarmup_) {
       --warmupLeft_;  // with a warmup, each burst is one record
       if (warmupLeft_ == 0) {
@@ -221,7 +221,7 @@ class Statistics {
         steady_.restart(now_);
       }
     }
-    run_.records = 0;
+    burst_.records = 0;
   }
   void endWindow() {
     all_.add(window_);
@@ -231,10 +231,10 @@ class Statistics {
   Millis interval_;
   std::uint64_t warmupLeft_;
   bool hasWarmup_;
-  Tally all_;  ///< excludes the current window
-  Tally window_;
-  Tally steady_;
-  Run run_;
+  IntervalStatistics all_;  ///< excludes the current window
+  IntervalStatistics window_;
+  IntervalStatistics steady_;
+  Burst burst_;
   TimePoint now_{};
   std::uint64_t failures_ = 0;
 };
@@ -267,13 +267,13 @@ class TimedTransactions {
   void beforeSend() {
     if (!duration_ || std::exchange(isOpen_, true)) return;
     producer_.beginTransaction();
-    start_ = Pace::Clock::now();
+    start_ = ThroughputThrottler::Clock::now();
   }
   /// Commits the transaction if it is due, and then updates `now`.
   void afterSend(TimePoint& now) {
     if (!isOpen_ || std::chrono::duration_cast<Millis>(now - start_) < duration_) return;
     commit();
-    now = Pace::Clock::now();
+    now = ThroughputThrottler::Clock::now();
   }
   void commit() {
     if (std::exchange(isOpen_, false)) producer_.commitTransaction();
@@ -292,15 +292,16 @@ std::optional<Millis> transactionDuration(const Arguments& arguments, const Prop
   return properties.contains("transactional.id") ? std::optional(duration) : std::nullopt;
 }
 
-void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t count, Payloads& payloads,
-             const Pace& pace, TimedTransactions& transactions, Statistics& statistics, const StopSignal& stop) {
+void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t count, PayloadGenerator& payloads,
+             const ThroughputThrottler& throttler, TimedTransactions& transactions, Statistics& statistics,
+             const StopSignal& stop) {
   // Reading the clock costs as much as a send. At full speed, 16 records take less than 10 us.
   constexpr std::uint64_t kRecordsPerClockRead = 16;
   TimePoint now{};
   for (std::uint64_t n = 0; n < count && stop.stopped() == 0; ++n) {
-    if (pace.limited() || n % kRecordsPerClockRead == 0) {
-      pace.await(n, [&stop] { return stop.stopped() != 0; });
-      now = Pace::Clock::now();
+    if (throttler.limited() || n % kRecordsPerClockRead == 0) {
+      throttler.await(n, [&stop] { return stop.stopped() != 0; });
+      now = ThroughputThrottler::Clock::now();
     }
     const std::string_view value = payloads.next(n);
     if (stop.stopped() != 0) return;  // the producer may be closed
@@ -333,27 +334,28 @@ int runProducerPerfTest(const Arguments& arguments) {
     print(fmt::format("Warmup first {} records. Steady state results will print after the complete test summary.\n",
                       warmup));
 
-  Payloads payloads(arguments);
+  PayloadGenerator payloads(arguments);
   const PropertyMap properties = perfProducerProperties(arguments);
   const std::optional<Millis> duration = transactionDuration(arguments, properties);
   const StopSignal stop;
-  const TimePoint start = Pace::Clock::now();
+  const TimePoint start = ThroughputThrottler::Clock::now();
   Statistics statistics(start, Millis(interval), static_cast<std::uint64_t>(warmup));
   PerfProducer producer(clientConfig(properties, ClientKind::Producer));
-  const Pace pace(static_cast<double>(*arguments.int64("throughput")), start);
+  const ThroughputThrottler throttler(static_cast<double>(*arguments.int64("throughput")), start);
   runUntilStopped(
       stop,
       [&] {
         try {
           TimedTransactions transactions(producer, duration);
-          sendAll(producer, topic, static_cast<std::uint64_t>(count), payloads, pace, transactions, statistics, stop);
+          sendAll(producer, topic, static_cast<std::uint64_t>(count), payloads, throttler, transactions, statistics,
+                  stop);
           producer.flush();
         } catch (const IllegalStateException&) {
           if (stop.stopped() == 0) throw;  // a signal closes the producer, even during a commit
         }
       },
       [&] { producer.close(kTimeoutAfterSignal); });
-  const TimePoint end = Pace::Clock::now();
+  const TimePoint end = ThroughputThrottler::Clock::now();
   const Metrics metrics = arguments.has("print-metrics") ? producer.metrics() : Metrics();
   producer.close();
   statistics.printTotal(end);

@@ -37,7 +37,7 @@ void ReadTotals::add(const ConsumerRecords<BytesView, BytesView>& polled) {
   records += polled.count();
 }
 
-ReadingPlan::ReadingPlan(const Arguments& arguments)
+ConsumerPerfSettings::ConsumerPerfSettings(const Arguments& arguments)
     : dates(arguments.textOr("date-format", "yyyy-MM-dd HH:mm:ss:SSS")),
       detailed(arguments.has("show-detailed-stats")),
       interval(arguments.int64("reporting-interval").value_or(5000)),
@@ -46,7 +46,7 @@ ReadingPlan::ReadingPlan(const Arguments& arguments)
   if (interval <= 0) throw UsageError("--reporting-interval must be greater than 0");
 }
 
-void ReadingPlan::warnOfTimeout() const {
+void ConsumerPerfSettings::warnOfTimeout() const {
   print(fmt::format(
       "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
       "--timeout option to increase the timeout.\n",

@@ -51,9 +51,9 @@ struct ReadTotals {
 };
 
 /// How much to read, and how to report it. Threading: value type.
-struct ReadingPlan {
+struct ConsumerPerfSettings {
   /// Throws UsageError.
-  explicit ReadingPlan(const Arguments& arguments);
+  explicit ConsumerPerfSettings(const Arguments& arguments);
   void warnOfTimeout() const;
 
   DateFormat dates;

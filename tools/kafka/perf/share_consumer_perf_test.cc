@@ -27,7 +27,7 @@ constexpr auto kSharePerfOptions = joinOptions(kReadingPerfOptions, kSharePerfOw
 /// Threading: one thread, which starts another for each consumer.
 class SharePerfTest {
  public:
-  explicit SharePerfTest(const Arguments& arguments) : arguments_(arguments), plan_(arguments) {
+  explicit SharePerfTest(const Arguments& arguments) : arguments_(arguments), settings_(arguments) {
     const std::string topic = arguments.required("topic");
     const std::int32_t threads = arguments.int32("threads").value_or(1);
     if (threads < 1 || threads > kMaxThreads)
@@ -87,7 +87,7 @@ class SharePerfTest {
     now.at = std::chrono::system_clock::now();
     ReadTotals window = now;
     SystemTime last = now.at;
-    while (records_ < plan_.wanted && millisBetween(last, now.at) <= plan_.timeout && stop_.stopped() == 0 &&
+    while (records_ < settings_.wanted && millisBetween(last, now.at) <= settings_.timeout && stop_.stopped() == 0 &&
            !hasFailed_) {
       const auto records = member.consumer.poll(Millis(100));
       now.at = std::chrono::system_clock::now();
@@ -95,7 +95,7 @@ class SharePerfTest {
       last = now.at;
       now.add(records);
       records_ += records.count();
-      if (plan_.detailed && millisBetween(window.at, now.at) >= plan_.interval)
+      if (settings_.detailed && millisBetween(window.at, now.at) >= settings_.interval)
         print(fmt::format("{} for share consumer {}\n", line(std::exchange(window, now), now), member.number));
     }
   }
@@ -118,7 +118,7 @@ class SharePerfTest {
         print(fmt::format("Share consumer {} having client id {} consumption metrics- {}\n", member.number,
                           member.clientId, line(start, member.totals)));
     }
-    if (all.records < plan_.wanted && stop_.stopped() == 0) plan_.warnOfTimeout();
+    if (all.records < settings_.wanted && stop_.stopped() == 0) settings_.warnOfTimeout();
     print(line(start, all) + "\n");
     if (arguments_.has("print-metrics"))
       for (const Member& member : members_) print(metricsTable(member.consumer.metrics()));
@@ -127,14 +127,14 @@ class SharePerfTest {
   /// Rates cover the interval, and counts cover the whole run.
   [[nodiscard]] std::string line(const ReadTotals& from, const ReadTotals& to) const {
     const double seconds = secondsBetween(from.at, to.at);
-    return fmt::format("{}, {}, {:.4f}, {}, {}, {}, {}", plan_.dates.format(from.at), plan_.dates.format(to.at),
+    return fmt::format("{}, {}, {:.4f}, {}, {}, {}, {}", settings_.dates.format(from.at), settings_.dates.format(to.at),
                        to.megabytes(), quotient((to.megabytes() - from.megabytes()) / seconds),
                        quotient(static_cast<double>(to.records - from.records) / seconds), to.records,
                        millisBetween(from.at, to.at));
   }
 
   const Arguments& arguments_;
-  const ReadingPlan plan_;
+  const ConsumerPerfSettings settings_;
   const StopSignal stop_;
   std::vector<Member> members_;
   std::atomic<std::uint64_t> records_ = 0;
