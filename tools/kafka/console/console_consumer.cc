@@ -28,7 +28,7 @@ constexpr Option kConsoleConsumerOwnOptions[] = {
     {"skip-message-on-error", Takes::Nothing, "", "Skip records that cannot be printed."},
     {"consumer.config", Takes::Value, "", ""},
 };
-constexpr auto kConsoleConsumerOptions = joinOptions(kConsoleReadingOptions, kConsoleConsumerOwnOptions);
+constexpr auto kConsoleConsumerOptions = joinOptions(kConsoleLoopOptions, kConsoleConsumerOwnOptions);
 
 constexpr RetiredOption kConsoleConsumerRetired[] = {
     {"zookeeper", "--zookeeper was removed together with ZooKeeper: use --bootstrap-server HOST:PORT"},
@@ -43,20 +43,20 @@ constexpr RetiredOption kConsoleConsumerRetired[] = {
 using ByteConsumer = Consumer<BytesView, BytesView>;
 
 /// Where --partition starts reading: at an offset or at either end of the log.
-struct Start {
+struct StartPosition {
   enum class At { Earliest, Latest, Offset } at = At::Latest;
   std::int64_t offset = 0;
 };
 
-Start startOf(const Arguments& arguments) {
+StartPosition startOf(const Arguments& arguments) {
   const auto text = arguments.text("offset");
   if (arguments.has("from-beginning") && text)
     throw UsageError("Options from-beginning and offset cannot be specified together.");
   if (text && !arguments.has("partition")) throw UsageError("The partition is required when offset is specified.");
-  if (!text) return {arguments.has("from-beginning") ? Start::At::Earliest : Start::At::Latest};
-  if (lowerCase(*text) == "earliest") return {Start::At::Earliest};
-  if (lowerCase(*text) == "latest") return {Start::At::Latest};
-  const Start start{Start::At::Offset, parseDecimal<std::int64_t>(*text).value_or(-1)};
+  if (!text) return {arguments.has("from-beginning") ? StartPosition::At::Earliest : StartPosition::At::Latest};
+  if (lowerCase(*text) == "earliest") return {StartPosition::At::Earliest};
+  if (lowerCase(*text) == "latest") return {StartPosition::At::Latest};
+  const StartPosition start{StartPosition::At::Offset, parseDecimal<std::int64_t>(*text).value_or(-1)};
   if (start.offset < 0) {
     throw UsageError(fmt::format(
         "The provided offset value '{}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.",
@@ -123,7 +123,7 @@ std::vector<PartitionInfo> awaitPartitions(ByteConsumer& consumer, const std::st
   return true;
 }
 
-void startReading(ByteConsumer& consumer, const Arguments& arguments, const Start& start) {
+void startReading(ByteConsumer& consumer, const Arguments& arguments, const StartPosition& start) {
   const auto partition = arguments.int32("partition");
   if (!partition) {
     if (const auto topic = arguments.text("topic"))
@@ -134,9 +134,9 @@ void startReading(ByteConsumer& consumer, const Arguments& arguments, const Star
   }
   const TopicPartition only{arguments.required("topic"), *partition};
   consumer.assign({only});
-  if (start.at == Start::At::Earliest)
+  if (start.at == StartPosition::At::Earliest)
     consumer.seekToBeginning({only});
-  else if (start.at == Start::At::Latest)
+  else if (start.at == StartPosition::At::Latest)
     consumer.seekToEnd({only});
   else
     consumer.seek(only, start.offset);
@@ -144,7 +144,7 @@ void startReading(ByteConsumer& consumer, const Arguments& arguments, const Star
 
 /// Seeks each partition back to its first unprinted record, so that no commit covers it. As in Kafka's tool, an
 /// unprintable record counts as printed.
-void rewindUnprinted(ByteConsumer& consumer, const ConsoleReading::Records& records, std::size_t printed) {
+void rewindUnprinted(ByteConsumer& consumer, const ConsoleLoop::Records& records, std::size_t printed) {
   if (printed == records.count()) return;
   std::set<std::pair<std::string_view, std::int32_t>> rewound;
   std::size_t index = 0;
@@ -164,22 +164,22 @@ int runConsoleConsumer(const Arguments& arguments) {
     throw UsageError("The topic is required when partition is specified.");
   if (arguments.has("partition") && arguments.has("group"))
     throw UsageError("Options group and partition cannot be specified together.");
-  const Start start = startOf(arguments);
-  ConsoleReading reading(arguments);
+  const StartPosition start = startOf(arguments);
+  ConsoleLoop loop(arguments);
   const Config settings = clientConfig(consoleConsumerProperties(arguments), ClientKind::Consumer);
   ByteConsumer consumer(settings);
-  ConsoleReading::Source source = ConsoleReading::sourceOf(consumer);
+  ConsoleLoop::Source source = ConsoleLoop::sourceOf(consumer);
   source.start = [&] {
     if (!reachCluster(consumer, arguments)) return false;
     startReading(consumer, arguments, start);
     return true;
   };
-  source.settle = [&](const auto& records, const auto& outcome) {
+  source.onPrinted = [&](const auto& records, const auto& outcome) {
     rewindUnprinted(consumer, records, outcome.handled);
   };
   source.commits = settings.get(klamm::config::enableAutoCommit, ClientKind::Consumer);
   if (arguments.has("skip-message-on-error")) source.errorAction = "skipping";
-  return reading.run(source);
+  return loop.run(source);
 }
 
 }  // namespace

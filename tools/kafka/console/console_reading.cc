@@ -46,7 +46,7 @@ std::optional<std::string> consoleGroupOf(const Arguments& arguments, const Prop
   return set->second;
 }
 
-ConsoleReading::ConsoleReading(const Arguments& arguments)
+ConsoleLoop::ConsoleLoop(const Arguments& arguments)
     : reportsShutdown_(arguments.has("enable-systest-events")),
       left_(recordsToRead(arguments)),
       timeout_(arguments.int64("timeout-ms").value_or(-1)) {
@@ -56,7 +56,7 @@ ConsoleReading::ConsoleReading(const Arguments& arguments)
   formatter_ = formatterOf(formatterClass, properties, decoder_.get());
 }
 
-int ConsoleReading::run(Source source) {
+int ConsoleLoop::run(Source source) {
   source_ = std::move(source);
   const StopSignal stop(wake, this);
   int code = 0;
@@ -77,13 +77,13 @@ int ConsoleReading::run(Source source) {
   return stop.stopped() != 0 ? stop.exitCode() : code;
 }
 
-void ConsoleReading::wake(void* context) noexcept {
-  const auto& reading = *static_cast<ConsoleReading*>(context);
-  reading.source_.wakeup();
-  if (reading.decoder_) reading.decoder_->cancel();
+void ConsoleLoop::wake(void* context) noexcept {
+  const auto& loop = *static_cast<ConsoleLoop*>(context);
+  loop.source_.wakeup();
+  if (loop.decoder_) loop.decoder_->cancel();
 }
 
-void ConsoleReading::read(const StopSignal& stop) {
+void ConsoleLoop::read(const StopSignal& stop) {
   constexpr std::int64_t kMaxPollWait = 1000;
   Progress progress("received");
   TimePoint last = std::chrono::steady_clock::now();
@@ -109,7 +109,7 @@ void ConsoleReading::read(const StopSignal& stop) {
 
 /// Prints until --max-messages, a failed write or an error. If the schema registry fails, the record may be good, so it
 /// does not count as unprintable.
-void ConsoleReading::printRecords(const Records& records, Progress& progress) {
+void ConsoleLoop::printRecords(const Records& records, Progress& progress) {
   ends_.clear();
   if (decoder_) decoder_->expectNewRecords();
   Outcome outcome;
@@ -137,7 +137,7 @@ void ConsoleReading::printRecords(const Records& records, Progress& progress) {
   if (source_.commits) out_.flush();  // the next poll() may commit these records
   while (out_.failed() && !ends_.empty() && ends_.back() > out_.written()) ends_.pop_back();
   outcome.handled = ends_.size();
-  source_.settle(records, outcome);
+  source_.onPrinted(records, outcome);
   if (failure) std::rethrow_exception(failure);
 }
 

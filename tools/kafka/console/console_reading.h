@@ -11,7 +11,7 @@
 
 namespace klamm::tools {
 
-inline constexpr Option kConsoleReadingOptions[] = {
+inline constexpr Option kConsoleLoopOptions[] = {
     kBootstrapServer,
     {"topic", Takes::Value, "TOPIC", "The topic to read."},
     {"max-messages", Takes::Value, "N", "Exit after N records; -1 means no limit."},
@@ -41,7 +41,7 @@ inline constexpr Option kConsoleReadingOptions[] = {
 [[nodiscard]] std::optional<std::string> consoleGroupOf(const Arguments& arguments, const PropertyMap& properties);
 
 /// The loop that reads and prints. Threading: one thread.
-class ConsoleReading {
+class ConsoleLoop {
  public:
   using Records = ConsumerRecords<BytesView, BytesView>;
 
@@ -57,11 +57,11 @@ class ConsoleReading {
     std::function<void()> wakeup = {};  ///< runs in a signal handler
     std::function<bool(const StopSignal&)> close = {};
     std::function<bool()> start = {};  ///< returns false after it has reported an error
-    std::function<void(const Records&, const Outcome&)> settle = {};
-    bool commits = true;                ///< the output is flushed before each settle()
+    std::function<void(const Records&, const Outcome&)> onPrinted = {};
+    bool commits = true;                ///< the output is flushed before each onPrinted()
     std::string_view errorAction = {};  ///< "skipping" or "rejecting"; if empty, an unprintable record ends the loop
   };
-  /// Leaves `start` and `settle` to the caller.
+  /// Leaves `start` and `onPrinted` to the caller.
   template <class Consumer>
   [[nodiscard]] static Source sourceOf(Consumer& consumer) {
     return {.poll = [&consumer](Millis timeout) { return consumer.poll(timeout); },
@@ -70,7 +70,7 @@ class ConsoleReading {
   }
 
   /// Throws UsageError.
-  explicit ConsoleReading(const Arguments& arguments);
+  explicit ConsoleLoop(const Arguments& arguments);
   /// Prints records until a limit, an error or a signal, and closes the source. Returns the exit code.
   [[nodiscard]] int run(Source source);
 

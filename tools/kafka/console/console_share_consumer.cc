@@ -17,7 +17,7 @@ constexpr Option kConsoleShareOwnOptions[] = {
     {"reject-message-on-error", Takes::Nothing, "", "Reject records that cannot be printed, and continue."},
     {"consumer-config", Takes::Value, "", ""},
 };
-constexpr auto kConsoleShareOptions = joinOptions(kConsoleReadingOptions, kConsoleShareOwnOptions);
+constexpr auto kConsoleShareOptions = joinOptions(kConsoleLoopOptions, kConsoleShareOwnOptions);
 
 constexpr RetiredOption kConsoleShareRetired[] = {
     {"from-beginning",
@@ -55,16 +55,16 @@ int runConsoleShareConsumer(const Arguments& arguments) {
   arguments.rejectTogether("reject", {"release"});
   const AcknowledgeType type = acknowledgeTypeOption(arguments);
   const bool rejectsErrors = arguments.has("reject-message-on-error");
-  ConsoleReading reading(arguments);
+  ConsoleLoop loop(arguments);
   ShareConsumer<BytesView, BytesView> consumer(consoleShareConfig(arguments));
   consumer.setAcknowledgementCommitCallback(warnIfUnacknowledged);
-  ConsoleReading::Source source = ConsoleReading::sourceOf(consumer);
+  ConsoleLoop::Source source = ConsoleLoop::sourceOf(consumer);
   source.start = [&] {
     consumer.subscribe({topic});
     return true;
   };
   // Closing releases the records that get no acknowledgement here.
-  source.settle = [&](const ConsoleReading::Records& records, const ConsoleReading::Outcome& outcome) {
+  source.onPrinted = [&](const ConsoleLoop::Records& records, const ConsoleLoop::Outcome& outcome) {
     std::size_t index = 0;
     for (const auto& record : records) {
       if (index == outcome.handled) break;
@@ -77,7 +77,7 @@ int runConsoleShareConsumer(const Arguments& arguments) {
     }
   };
   if (rejectsErrors) source.errorAction = "rejecting";
-  return reading.run(source);
+  return loop.run(source);
 }
 
 }  // namespace

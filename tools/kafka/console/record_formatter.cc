@@ -13,26 +13,26 @@
 namespace klamm::tools {
 namespace {
 
-using Shape = RecordFormatter::Shape;
+using FieldFormat = RecordFormatter::FieldFormat;
 
-struct ShapeRow {
+struct DeserializerRow {
   std::string_view javaClass;
-  Shape shape;
+  FieldFormat format;
 };
-constexpr ShapeRow kShapes[] = {
-    {"ByteArrayDeserializer", Shape::Bytes},  {"BytesDeserializer", Shape::Escaped},
-    {"ByteBufferDeserializer", Shape::Bytes}, {"StringDeserializer", Shape::Text},
-    {"ShortDeserializer", Shape::Short},      {"IntegerDeserializer", Shape::Int},
-    {"LongDeserializer", Shape::Long},        {"FloatDeserializer", Shape::Float},
-    {"DoubleDeserializer", Shape::Double},    {"BooleanDeserializer", Shape::Boolean},
-    {"UUIDDeserializer", Shape::Uuid},        {"VoidDeserializer", Shape::Nothing},
+constexpr DeserializerRow kDeserializers[] = {
+    {"ByteArrayDeserializer", FieldFormat::Bytes},  {"BytesDeserializer", FieldFormat::Escaped},
+    {"ByteBufferDeserializer", FieldFormat::Bytes}, {"StringDeserializer", FieldFormat::Text},
+    {"ShortDeserializer", FieldFormat::Short},      {"IntegerDeserializer", FieldFormat::Int},
+    {"LongDeserializer", FieldFormat::Long},        {"FloatDeserializer", FieldFormat::Float},
+    {"DoubleDeserializer", FieldFormat::Double},    {"BooleanDeserializer", FieldFormat::Boolean},
+    {"UUIDDeserializer", FieldFormat::Uuid},        {"VoidDeserializer", FieldFormat::Nothing},
 };
 
-Shape shapeOf(ConsoleProperties& properties, std::string_view key) {
+FieldFormat fieldFormatOf(ConsoleProperties& properties, std::string_view key) {
   const std::string className(trimmed(properties.text(key).value_or("")));
-  if (className.empty()) return Shape::Bytes;
-  for (const ShapeRow& row : kShapes)
-    if (row.javaClass == className.substr(className.rfind('.') + 1)) return row.shape;
+  if (className.empty()) return FieldFormat::Bytes;
+  for (const DeserializerRow& row : kDeserializers)
+    if (row.javaClass == className.substr(className.rfind('.') + 1)) return row.format;
   throw UsageError(
       fmt::format("{}: {} is not a built-in deserializer, and Java classes cannot be loaded", key, className));
 }
@@ -76,9 +76,9 @@ RecordFormatter::RecordFormatter(const PropertyMap& properties, schemas::Decoder
   lineSeparator_ = given.text("line.separator").value_or("\n");
   headersSeparator_ = given.text("headers.separator").value_or(",");
   nullLiteral_ = given.text("null.literal").value_or("null");
-  keyShape_ = shapeOf(given, "key.deserializer");
-  valueShape_ = shapeOf(given, "value.deserializer");
-  headerShape_ = shapeOf(given, "headers.deserializer");
+  keyFormat_ = fieldFormatOf(given, "key.deserializer");
+  valueFormat_ = fieldFormatOf(given, "value.deserializer");
+  headerFormat_ = fieldFormatOf(given, "headers.deserializer");
   if (decoder != nullptr) {
     decodesKey_ = key_ && !properties.contains("key.deserializer");
     decodesValue_ = value_ && !properties.contains("value.deserializer");
@@ -130,7 +130,7 @@ void RecordFormatter::print(const Record& record, Output& out) const {
 
 void RecordFormatter::printFields(const Record& record, Output& out) const {
   if (value_ && !(timestamp_ || partition_ || offset_ || delivery_ || epoch_ || headers_ || key_)) {
-    printField(valueShape_, record.value, out);
+    printField(valueFormat_, record.value, out);
     out.write(lineSeparator_);
     return;
   }
@@ -169,11 +169,11 @@ void RecordFormatter::printFields(const Record& record, Output& out) const {
   }
   if (key_) {
     beginField();
-    printField(keyShape_, record.key, out);
+    printField(keyFormat_, record.key, out);
   }
   if (value_) {
     beginField();
-    printField(valueShape_, record.value, out);
+    printField(valueFormat_, record.value, out);
   }
   if (any) out.write(lineSeparator_);
 }
@@ -188,47 +188,47 @@ void RecordFormatter::printHeaders(const HeadersView& headers, Output& out) cons
     if (!std::exchange(first, false)) out.write(headersSeparator_);
     out.write(header.key);
     out.write(":");
-    printField(headerShape_, header.value, out);
+    printField(headerFormat_, header.value, out);
   }
 }
 
-void RecordFormatter::printField(Shape shape, std::optional<BytesView> bytes, Output& out) const {
+void RecordFormatter::printField(FieldFormat format, std::optional<BytesView> bytes, Output& out) const {
   if (!bytes) {
     out.write(nullLiteral_);
     return;
   }
-  switch (shape) {
-    case Shape::Bytes:
+  switch (format) {
+    case FieldFormat::Bytes:
       out.write(asText(*bytes));
       return;
-    case Shape::Escaped:
+    case FieldFormat::Escaped:
       out.write(escapedBytes(asText(*bytes)));
       return;
-    case Shape::Text:
+    case FieldFormat::Text:
       out.write(readUtf8(asText(*bytes)));
       return;
-    case Shape::Uuid:
+    case FieldFormat::Uuid:
       out.write(deserializedUuid(*bytes));
       return;
-    case Shape::Short:
+    case FieldFormat::Short:
       out.write(numberText<std::int16_t>(*bytes));
       return;
-    case Shape::Int:
+    case FieldFormat::Int:
       out.write(numberText<std::int32_t>(*bytes));
       return;
-    case Shape::Long:
+    case FieldFormat::Long:
       out.write(numberText<std::int64_t>(*bytes));
       return;
-    case Shape::Float:
+    case FieldFormat::Float:
       out.write(numberText<float>(*bytes));
       return;
-    case Shape::Double:
+    case FieldFormat::Double:
       out.write(numberText<double>(*bytes));
       return;
-    case Shape::Boolean:
+    case FieldFormat::Boolean:
       out.write(numberText<bool>(*bytes));
       return;
-    case Shape::Nothing:
+    case FieldFormat::Nothing:
       throwUnprintable("VoidDeserializer accepts only null fields");
   }
 }

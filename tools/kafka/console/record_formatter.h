@@ -27,13 +27,13 @@ class RecordFormatter {
 
   void print(const Record& record, Output& out) const;
 
-  enum class Shape { Bytes, Escaped, Text, Uuid, Short, Int, Long, Float, Double, Boolean, Nothing };
+  enum class FieldFormat { Bytes, Escaped, Text, Uuid, Short, Int, Long, Float, Double, Boolean, Nothing };
 
  private:
   /// Returns the text of a key or value, followed by its schema's id if that is wanted.
   [[nodiscard]] std::string decode(const Record& record, SerializationRole role) const;
   void printFields(const Record& record, Output& out) const;
-  void printField(Shape shape, std::optional<BytesView> bytes, Output& out) const;
+  void printField(FieldFormat format, std::optional<BytesView> bytes, Output& out) const;
   void printHeaders(const HeadersView& headers, Output& out) const;
 
   schemas::Decoder* decoder_;
@@ -55,9 +55,9 @@ class RecordFormatter {
   std::string lineSeparator_;
   std::string headersSeparator_;
   std::string nullLiteral_;
-  Shape keyShape_ = Shape::Bytes;
-  Shape valueShape_ = Shape::Bytes;
-  Shape headerShape_ = Shape::Bytes;
+  FieldFormat keyFormat_ = FieldFormat::Bytes;
+  FieldFormat valueFormat_ = FieldFormat::Bytes;
+  FieldFormat headerFormat_ = FieldFormat::Bytes;
 };
 
 }  // namespace klamm::tools

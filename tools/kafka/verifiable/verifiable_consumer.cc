@@ -83,9 +83,9 @@ class PrintingListener final : public RebalanceListener {
 };
 
 /// The loop that reads, reports and commits, in that order. Threading: one thread.
-class VerifiableReading {
+class VerifiableConsumerLoop {
  public:
-  VerifiableReading(TextConsumer& consumer, VerifiableEvents& events, const Arguments& arguments)
+  VerifiableConsumerLoop(TextConsumer& consumer, VerifiableEvents& events, const Arguments& arguments)
       : consumer_(consumer),
         events_(events),
         left_(arguments.int32("max-messages").value_or(-1)),
@@ -170,10 +170,10 @@ int runVerifiableConsumer(const Arguments& arguments) {
   const auto closeTimeout = closeTimeoutOf(arguments);
   VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
   TextConsumer consumer(clientConfig(verifiableConsumerProperties(arguments), ClientKind::Consumer));
-  VerifiableReading reading(consumer, events, arguments);
+  VerifiableConsumerLoop loop(consumer, events, arguments);
   return runReporting(consumer, events, closeTimeout, [&] {
     consumer.subscribe({topic}, std::make_shared<PrintingListener>(events));
-    reading.run();
+    loop.run();
   });
 }
 

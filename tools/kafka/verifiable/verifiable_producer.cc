@@ -48,9 +48,9 @@ PropertyMap verifiableProducerProperties(const Arguments& arguments) {
 
 /// Sends the records and reports on each. Threading: interrupt() from any thread, the other methods from the thread
 /// that calls run().
-class Counting {
+class VerifiableProducerLoop {
  public:
-  struct Plan {
+  struct Settings {
     std::string topic;
     NumberedRecords records;
     std::int64_t count = 0;
@@ -58,8 +58,8 @@ class Counting {
     std::optional<std::int64_t> createTime;
   };
 
-  Counting(TextProducer& producer, VerifiableEvents& events, Plan plan)
-      : producer_(producer), events_(events), plan_(std::move(plan)) {}
+  VerifiableProducerLoop(TextProducer& producer, VerifiableEvents& events, Settings settings)
+      : producer_(producer), events_(events), settings_(std::move(settings)) {}
 
   /// Sends all records and waits for their acknowledgements.
   void run() {
@@ -83,12 +83,12 @@ class Counting {
 
   void sendAll() {
     const Clock::time_point started = Clock::now();
-    for (std::int64_t number = 0; number < plan_.count && waitFor(number, started) && !events_.failed(); ++number)
+    for (std::int64_t number = 0; number < settings_.count && waitFor(number, started) && !events_.failed(); ++number)
       send(number);
   }
   /// Returns false if the producer should stop.
   bool waitFor(std::int64_t number, Clock::time_point started) {
-    const auto due = dueAfter(number, plan_.throughput);
+    const auto due = dueAfter(number, settings_.throughput);
     std::unique_lock lock(mutex_);
     const auto stopped = [this] { return stop_; };
     if (!due)
@@ -98,33 +98,33 @@ class Counting {
     return !stop_;
   }
   void send(std::int64_t number) {
-    const auto key = plan_.records.key(number);
-    const std::string value = plan_.records.value(number);
-    TextProducer::Record record{.topic = plan_.topic, .timestamp = plan_.createTime, .value = value};
+    const auto key = settings_.records.key(number);
+    const std::string value = settings_.records.value(number);
+    TextProducer::Record record{.topic = settings_.topic, .timestamp = settings_.createTime, .value = value};
     if (key) record.key = *key;
-    if (plan_.createTime) *plan_.createTime += systemClock().wallMillis() - startedMs_;
+    if (settings_.createTime) *settings_.createTime += systemClock().wallMillis() - startedMs_;
     ++sent_;
     try {
       producer_.send(
           record, [this, number](const RecordMetadata& sent, const Error& error) { printResult(number, sent, error); });
     } catch (const KafkaException& error) {
-      events_.sendFailed(plan_.topic, record.key, value, error.error());
+      events_.sendFailed(settings_.topic, record.key, value, error.error());
     }
   }
   void printResult(std::int64_t number, const RecordMetadata& sent, const Error& error) {
-    const auto key = plan_.records.key(number);
+    const auto key = settings_.records.key(number);
     const auto keyText = key ? VerifiableEvents::Text(*key) : std::nullopt;
     if (error) {
-      events_.sendFailed(plan_.topic, keyText, plan_.records.value(number), error);
+      events_.sendFailed(settings_.topic, keyText, settings_.records.value(number), error);
     } else {
       ++acked_;
-      events_.sendSucceeded(keyText, plan_.records.value(number), sent);
+      events_.sendSucceeded(keyText, settings_.records.value(number), sent);
     }
   }
 
   TextProducer& producer_;
   VerifiableEvents& events_;
-  Plan plan_;
+  Settings settings_;
   const std::int64_t startedMs_ = systemClock().wallMillis();
   std::int64_t sent_ = 0;
   std::atomic<std::int64_t> acked_{0};
@@ -134,25 +134,26 @@ class Counting {
 };
 
 int runVerifiableProducer(const Arguments& arguments) {
-  Counting::Plan plan{.topic = arguments.required("topic"),
-                      .records = {arguments.int32("value-prefix"), arguments.int32("repeating-keys")},
-                      .count = arguments.int32("max-messages").value_or(-1),
-                      .throughput = arguments.int32("throughput").value_or(-1),
-                      .createTime = arguments.int64("message-create-time")};
-  if (plan.count < 0) plan.count = std::numeric_limits<std::int64_t>::max();
-  if (plan.createTime == -1) plan.createTime.reset();
-  const std::int32_t throughput = plan.throughput;
+  VerifiableProducerLoop::Settings settings{
+      .topic = arguments.required("topic"),
+      .records = {arguments.int32("value-prefix"), arguments.int32("repeating-keys")},
+      .count = arguments.int32("max-messages").value_or(-1),
+      .throughput = arguments.int32("throughput").value_or(-1),
+      .createTime = arguments.int64("message-create-time")};
+  if (settings.count < 0) settings.count = std::numeric_limits<std::int64_t>::max();
+  if (settings.createTime == -1) settings.createTime.reset();
+  const std::int32_t throughput = settings.throughput;
 
   TextProducer producer(clientConfig(verifiableProducerProperties(arguments), ClientKind::Producer));
   VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
-  Counting counting(producer, events, std::move(plan));
+  VerifiableProducerLoop loop(producer, events, std::move(settings));
   const StopSignal stop;
   const auto started = std::chrono::steady_clock::now();
   events.startupComplete();
-  runUntilStopped(stop, [&counting] { counting.run(); }, [&counting] { counting.interrupt(); });
+  runUntilStopped(stop, [&loop] { loop.run(); }, [&loop] { loop.interrupt(); });
   events.shutdownComplete();
   const double seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
-  events.toolData(counting.sent(), counting.acked(), throughput, static_cast<double>(counting.acked()) / seconds);
+  events.toolData(loop.sent(), loop.acked(), throughput, static_cast<double>(loop.acked()) / seconds);
   return stop.stopped() != 0 ? stop.exitCode() : 0;
 }
 

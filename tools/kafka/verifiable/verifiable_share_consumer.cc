@@ -55,11 +55,11 @@ std::vector<NamedAcknowledgement> ackPatternOf(const Arguments& arguments) {
 }
 
 /// The loop that reads, reports and acknowledges, in that order. It must outlive the consumer. Threading: one thread.
-class VerifiableSharing {
+class VerifiableShareConsumerLoop {
  public:
   using Member = ShareConsumer<std::string_view, std::string_view>;
 
-  VerifiableSharing(VerifiableEvents& events, const Arguments& arguments)
+  VerifiableShareConsumerLoop(VerifiableEvents& events, const Arguments& arguments)
       : events_(events),
         mode_(lowerCase(arguments.textOr("acknowledgement-mode", "auto"))),
         pattern_(ackPatternOf(arguments)),
@@ -141,13 +141,13 @@ int runVerifiableShareConsumer(const Arguments& arguments) {
   if (!reset.empty() && reset != "earliest" && reset != "latest")
     throw UsageError("--offset-reset-strategy must be earliest or latest");
   VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
-  VerifiableSharing sharing(events, arguments);
+  VerifiableShareConsumerLoop loop(events, arguments);
   PropertyMap properties = readProperties(
       arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""});
   mergeBootstrap(properties, arguments);
   properties["group.id"] = group;
-  if (sharing.isExplicit()) properties["share.acknowledgement.mode"] = "explicit";
-  VerifiableSharing::Member consumer(clientConfig(properties, ClientKind::Consumer));
+  if (loop.isExplicit()) properties["share.acknowledgement.mode"] = "explicit";
+  VerifiableShareConsumerLoop::Member consumer(clientConfig(properties, ClientKind::Consumer));
   return runReporting(consumer, events, std::nullopt, [&] {
     if (!reset.empty()) {
       Admin admin(clientConfig(properties, ClientKind::Admin));
@@ -156,7 +156,7 @@ int runVerifiableShareConsumer(const Arguments& arguments) {
       events.offsetResetStrategySet(reset);
     }
     consumer.subscribe({topic});
-    sharing.run(consumer);
+    loop.run(consumer);
   });
 }
 
