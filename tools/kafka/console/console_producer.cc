@@ -89,7 +89,7 @@ PropertyMap consoleProducerProperties(const Arguments& arguments) {
 }
 
 /// Tracks delivery results. Threading: the sending thread creates it; the producer's I/O thread also reports to it.
-class Outcome {
+class DeliveryTracker {
  public:
   void delivered() noexcept { delivered_.store(true, std::memory_order_relaxed); }
   void failed(std::string_view topic, const Error& error) {
@@ -134,22 +134,22 @@ void encodeLine(schemas::Encoder& encoder, LineProducer::Record& record, std::ui
 /// Sends lines until EOF or a signal. Throws for a line that is not a record and for input that cannot
 /// be read.
 void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, schemas::Encoder* encoder,
-               const std::string& topic, bool sync, const StopSignal& stop, Outcome& outcome) {
+               const std::string& topic, bool sync, const StopSignal& stop, DeliveryTracker& deliveries) {
   Progress progress("sent");
   while (const auto line = lines.next()) {
-    if (outcome.shouldGiveUp() || stop.stopped() != 0) break;
+    if (deliveries.shouldGiveUp() || stop.stopped() != 0) break;
     const LineRecord parsed = parser.parse(*line);
     LineProducer::Record record{.topic = topic, .key = parsed.key, .value = parsed.value, .headers = parsed.headers};
     if (encoder != nullptr) encodeLine(*encoder, record, parser.lineNumber());
     if (sync) {
       static_cast<void>(producer.send(record).get());
-      outcome.delivered();
+      deliveries.delivered();
     } else {
-      producer.send(record, [&outcome](const RecordMetadata& sent, const Error& error) {
+      producer.send(record, [&deliveries](const RecordMetadata& sent, const Error& error) {
         if (error)
-          outcome.failed(sent.topic, error);
+          deliveries.failed(sent.topic, error);
         else
-          outcome.delivered();
+          deliveries.delivered();
       });
     }
     progress.add(line->size());
@@ -160,11 +160,11 @@ void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, sc
 int produce(LineProducer& producer, LineParser& parser, schemas::Encoder* encoder, const Arguments& arguments,
             const StopSignal& stop) {
   const std::string topic = arguments.required("topic");
-  Outcome outcome;
+  DeliveryTracker deliveries;
   LineReader lines(standardInput(stop, isTerminal(0) && isTerminal(1)));
   int code = 0;
   try {
-    sendLines(producer, lines, parser, encoder, topic, arguments.has("sync"), stop, outcome);
+    sendLines(producer, lines, parser, encoder, topic, arguments.has("sync"), stop, deliveries);
   } catch (const std::exception& error) {
     if (stop.stopped() == 0) {  // after a signal the producer is closed while this thread may still send
       reportError(error.what());
@@ -172,7 +172,7 @@ int produce(LineProducer& producer, LineParser& parser, schemas::Encoder* encode
     }
   }
   producer.close();
-  if (const std::uint64_t failures = outcome.failures(); failures > 0) {
+  if (const std::uint64_t failures = deliveries.failures(); failures > 0) {
     reportError(fmt::format("{} record{} could not be sent", failures, failures == 1 ? "" : "s"));
     code = 1;
   }
