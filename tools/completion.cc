@@ -21,23 +21,23 @@ constexpr std::string_view kShells[] = {"bash", "zsh", "fish"};
 bool hasTwoWords(const Tool& tool) { return tool.name.find(' ') != std::string_view::npos; }
 
 /// The kind of value that an option takes.
-enum class Values { None, Anything, Files, Directories };
+enum class OptionValueKind { None, Anything, Files, Directories };
 
-Values valuesOf(const Option& option) {
-  if (option.takes == Takes::Nothing) return Values::None;
-  if (option.value.starts_with("FILE")) return Values::Files;
-  return option.value == "DIRECTORY" ? Values::Directories : Values::Anything;
+OptionValueKind valueKindOf(const Option& option) {
+  if (option.takes == Takes::Nothing) return OptionValueKind::None;
+  if (option.value.starts_with("FILE")) return OptionValueKind::Files;
+  return option.value == "DIRECTORY" ? OptionValueKind::Directories : OptionValueKind::Anything;
 }
 
-std::string_view zshActionFor(Values kind) {
-  if (kind == Values::Files) return "_files";
-  if (kind == Values::Directories) return "_files -/";
+std::string_view zshActionFor(OptionValueKind kind) {
+  if (kind == OptionValueKind::Files) return "_files";
+  if (kind == OptionValueKind::Directories) return "_files -/";
   return " ";
 }
 
-std::string_view fishFlagsFor(Values kind) {
-  if (kind == Values::None) return "";
-  if (kind == Values::Anything) return " -x";
+std::string_view fishFlagsFor(OptionValueKind kind) {
+  if (kind == OptionValueKind::None) return "";
+  if (kind == OptionValueKind::Anything) return " -x";
   return " -r -F";
 }
 
@@ -66,11 +66,11 @@ std::string toolNames() {
 }
 
 /// Returns the patterns "'a'/--x | 'a'/--y" (command and option) for the options that take this kind of value.
-std::string casePatterns(Values values) {
+std::string casePatterns(OptionValueKind values) {
   std::string patterns;
   for (const Tool& tool : allTools())
     for (const Option& option : shownOptions(tool.command))
-      if (valuesOf(option) == values && option.takes == Takes::Value)
+      if (valueKindOf(option) == values && option.takes == Takes::Value)
         for (const std::string& flag : flagsOf(option))
           patterns += fmt::format("{}'{}'/{}", patterns.empty() ? "" : " | ", tool.name, flag);
   return patterns;
@@ -125,8 +125,9 @@ std::string bashScript() {
       "  [[ -z $words ]] || mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$current\")\n"
       "}}\n"
       "complete -F _klamm klamm {5}\n",
-      toolNames(), fmt::join(kShells, " "), casePatterns(Values::Files), casePatterns(Values::Directories),
-      casePatterns(Values::Anything), fmt::join(otherPrograms(), " "));
+      toolNames(), fmt::join(kShells, " "), casePatterns(OptionValueKind::Files),
+      casePatterns(OptionValueKind::Directories), casePatterns(OptionValueKind::Anything),
+      fmt::join(otherPrograms(), " "));
   return script;
 }
 
@@ -175,7 +176,7 @@ std::string zshScript() {
   for (const Tool& tool : allTools()) {
     script += fmt::format("  '{}')\n    _arguments", tool.name);
     for (const Option& option : shownOptions(tool.command)) {
-      const std::string_view action = zshActionFor(valuesOf(option));
+      const std::string_view action = zshActionFor(valueKindOf(option));
       std::string value;
       if (option.takes != Takes::Nothing) {
         for (const char c : option.value) value.append(c == ':' ? "\\:" : std::string(1, c));
@@ -216,7 +217,7 @@ std::string fishScript() {
       script += within + words + alone + words;
     }
     for (const Option& option : shownOptions(tool.command)) {
-      const std::string_view value = fishFlagsFor(valuesOf(option));
+      const std::string_view value = fishFlagsFor(valueKindOf(option));
       const std::string letter = option.letter != 0 ? fmt::format(" -s {}", option.letter) : "";
       const std::string words =
           fmt::format("{} -l {}{} -d {}\n", letter, option.name, value, inQuotes(option.help, "\\"));

@@ -26,7 +26,7 @@
 namespace klamm::tools {
 namespace {
 
-int portForNode(const Layout& layout) {
+int portForNode(const ClusterLayout& layout) {
   const auto port = net::holdPortForChild();
   if (!port) throw ToolError("there is no free port: " + port.error().context());
   const bool isForClients = *port >= layout.firstPort && *port < layout.firstPort + layout.nodes;
@@ -34,7 +34,7 @@ int portForNode(const Layout& layout) {
 }
 
 /// Throws if a requested port is in use. Once it is in the nodes' files, it cannot be changed.
-void checkPortsAreFree(const Layout& layout) {
+void checkPortsAreFree(const ClusterLayout& layout) {
   if (layout.firstPort == 0) return;
   const auto loop = net::makeLoop();
   const auto transport = net::makeTransport(*loop);
@@ -44,7 +44,7 @@ void checkPortsAreFree(const Layout& layout) {
 }
 
 /// With an advertised host, brokers get a listener of their own, because that host may be unreachable from here.
-std::string listenerLines(const Layout& layout, std::string_view protocol, int id, int controllerPort) {
+std::string listenerLines(const ClusterLayout& layout, std::string_view protocol, int id, int controllerPort) {
   const int port = layout.firstPort == 0 ? portForNode(layout) : layout.firstPort + id - 1;
   if (layout.advertised.empty())
     return fmt::format("listeners={}://127.0.0.1:{},CONTROLLER://127.0.0.1:{}\n", protocol, port, controllerPort);
@@ -183,7 +183,7 @@ void writePrivateFile(const std::filesystem::path& path, std::string_view text) 
   if (descriptor < 0 || ::close(descriptor) != 0 || !isWritten) throw ToolError("cannot write " + path.string());
 }
 
-std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const Layout& layout,
+std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const ClusterLayout& layout,
                                    std::string_view protocol, std::string_view more) {
   std::vector<ClusterNode> nodes;
   for (int id = 1; id <= layout.nodes; ++id)

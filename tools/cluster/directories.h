@@ -23,7 +23,7 @@ class ClusterLock {
 };
 
 /// The nodes of a new cluster and their addresses.
-struct Layout {
+struct ClusterLayout {
   int nodes = 3;
   int firstPort = 0;            ///< for clients; 0 picks free ports
   std::string advertised = {};  ///< if set, the nodes accept clients on all interfaces and give them this host
@@ -33,7 +33,7 @@ struct Layout {
 [[nodiscard]] int nodesIn(const std::filesystem::path& directory);
 /// Writes a file for each node. Reuses existing files, so that a restarted cluster keeps its addresses.
 /// `protocol` is the security protocol of all listeners, and `more` has further lines for each file.
-[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const Layout& layout,
+[[nodiscard]] std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const ClusterLayout& layout,
                                                  std::string_view protocol = "PLAINTEXT", std::string_view more = {});
 /// Returns the address that a file of makeFiles() gives to clients.
 [[nodiscard]] net::Endpoint advertisedAddress(const ClusterNode& node);

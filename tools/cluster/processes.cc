@@ -64,7 +64,7 @@ using broker::faults::kFaultTableDescriptor;
 
 }  // namespace
 
-struct Processes::Process {
+struct NodeProcesses::Process {
   ClusterNode node;
   pid_t pid = 0;  ///< 0 if it is not running
   int output = -1;
@@ -148,12 +148,12 @@ struct Processes::Process {
   }
 };
 
-Processes::Processes(const std::vector<ClusterNode>& nodes, std::string clusterId, int faultTable)
+NodeProcesses::NodeProcesses(const std::vector<ClusterNode>& nodes, std::string clusterId, int faultTable)
     : clusterId_(std::move(clusterId)), faultTable_(faultTable) {
   for (const ClusterNode& node : nodes) processes_.push_back({node});
 }
 
-Processes::~Processes() {
+NodeProcesses::~NodeProcesses() {
   for (Process& process : processes_) {
     if (process.node.isThrowaway)
       process.signal(SIGKILL);
@@ -164,18 +164,18 @@ Processes::~Processes() {
   for (Process& process : processes_) process.awaitStop(deadline);
 }
 
-Processes::NodeState Processes::state(Slot node) {
+NodeProcesses::NodeState NodeProcesses::state(Slot node) {
   const MutexLock lock(mutex_);
   return processes_[node - 1].refresh();
 }
 
-std::optional<net::Endpoint> Processes::address(Slot node) {
+std::optional<net::Endpoint> NodeProcesses::address(Slot node) {
   const MutexLock lock(mutex_);
   const Process& process = processes_[node - 1];
   return process.node.isBroker ? parseEndpoint(process.address) : std::nullopt;
 }
 
-Result<broker::config::BrokerConfig> Processes::settings(Slot node) {
+Result<broker::config::BrokerConfig> NodeProcesses::settings(Slot node) {
   const MutexLock lock(mutex_);
   KLAMM_TRY_ASSIGN(const Properties properties, Properties::load(processes_[node - 1].node.file));
   broker::config::BrokerConfig::Entries entries;
@@ -184,7 +184,7 @@ Result<broker::config::BrokerConfig> Processes::settings(Slot node) {
   return broker::config::makeExpanded(entries);
 }
 
-Status Processes::start(Slot node) {
+Status NodeProcesses::start(Slot node) {
   const MutexLock lock(mutex_);
   Process& process = processes_[node - 1];
   if (process.pid != 0) return {};
@@ -212,7 +212,7 @@ Status Processes::start(Slot node) {
 }
 
 /// Stopping can take seconds, so it waits without the lock.
-Status Processes::stop(Slot node) {
+Status NodeProcesses::stop(Slot node) {
   {
     const MutexLock lock(mutex_);
     processes_[node - 1].requestStop();
@@ -229,12 +229,12 @@ Status Processes::stop(Slot node) {
   }
 }
 
-void Processes::kill(Slot node) {
+void NodeProcesses::kill(Slot node) {
   const MutexLock lock(mutex_);
   processes_[node - 1].kill();
 }
 
-Status Processes::pause(Slot node) {
+Status NodeProcesses::pause(Slot node) {
   const MutexLock lock(mutex_);
   Process& process = processes_[node - 1];
   process.signal(SIGSTOP);
@@ -242,13 +242,13 @@ Status Processes::pause(Slot node) {
   return fail(ErrorCode::RequestTimedOut, fmt::format("node {} did not pause in time", process.node.id));
 }
 
-void Processes::resume(Slot node) {
+void NodeProcesses::resume(Slot node) {
   const MutexLock lock(mutex_);
   processes_[node - 1].signal(SIGCONT);
   processes_[node - 1].isPaused = false;
 }
 
-std::size_t Processes::count(NodeState wanted) {
+std::size_t NodeProcesses::count(NodeState wanted) {
   const MutexLock lock(mutex_);
   std::size_t found = 0;
   for (Process& process : processes_)
@@ -256,7 +256,7 @@ std::size_t Processes::count(NodeState wanted) {
   return found;
 }
 
-pid_t Processes::pid(Slot node) {
+pid_t NodeProcesses::pid(Slot node) {
   const MutexLock lock(mutex_);
   return processes_[node - 1].pid;
 }

@@ -25,14 +25,14 @@ struct ClusterNode {
 /// Prints a line when a node becomes ready or exits on its own. The destructor stops all nodes.
 ///
 /// Threading: any thread. A node gets SIGTERM when this process ends.
-class Processes final : public broker::faults::Nodes {
+class NodeProcesses final : public broker::faults::Nodes {
  public:
   using Slot = broker::faults::Slot;
   using NodeState = broker::faults::NodeState;
 
   /// Starts nothing yet. `faultTable` is the descriptor of the shared fault table, or -1.
-  Processes(const std::vector<ClusterNode>& nodes, std::string clusterId, int faultTable);
-  ~Processes() override;
+  NodeProcesses(const std::vector<ClusterNode>& nodes, std::string clusterId, int faultTable);
+  ~NodeProcesses() override;
 
   NodeState state(Slot node) override;
   std::optional<net::Endpoint> address(Slot node) override;

@@ -65,7 +65,7 @@ std::string propertiesText(const LocalSecurity::Settings& settings) {
 
 }  // namespace
 
-std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, const Layout& layout,
+std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, const ClusterLayout& layout,
                                           const Arguments& arguments) {
   const LocalSecurity security = securityFrom(arguments);
   const std::vector<ClusterNode> nodes =
@@ -90,7 +90,7 @@ std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory
   return nodes;
 }
 #else
-std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path&, const Layout&, const Arguments&) {
+std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path&, const ClusterLayout&, const Arguments&) {
   throw ToolError("a secured cluster needs a build of klamm that includes the broker");
 }
 #endif

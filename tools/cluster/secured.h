@@ -12,8 +12,8 @@ namespace klamm::tools {
 
 [[nodiscard]] bool asksForSecurity(const Arguments& arguments);
 /// Writes the files of a new secured cluster and those of its clients, and formats the nodes with the users.
-[[nodiscard]] std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, const Layout& layout,
-                                                        const Arguments& arguments);
+[[nodiscard]] std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory,
+                                                        const ClusterLayout& layout, const Arguments& arguments);
 /// Returns the properties files for the clients of the cluster in `directory`, sorted.
 [[nodiscard]] std::vector<std::string> clientFilesIn(const std::filesystem::path& directory);
 

@@ -87,9 +87,10 @@ class TemporaryDirectory {
   std::string path_;
 };
 
-Layout layoutOf(const Arguments& arguments, int existingNodes) {
-  const Layout layout{arguments.int32("nodes").value_or(existingNodes != 0 ? existingNodes : Layout().nodes),
-                      arguments.int32("port").value_or(0), arguments.textOr("advertise", "")};
+ClusterLayout layoutOf(const Arguments& arguments, int existingNodes) {
+  const ClusterLayout layout{
+      arguments.int32("nodes").value_or(existingNodes != 0 ? existingNodes : ClusterLayout().nodes),
+      arguments.int32("port").value_or(0), arguments.textOr("advertise", "")};
   if (layout.nodes < 1 || layout.nodes > kMaxNodes) throw UsageError(fmt::format("--nodes must be 1 to {}", kMaxNodes));
   if (const int last = kMaxPort + 1 - layout.nodes; layout.firstPort < 0 || layout.firstPort > last)
     throw UsageError(fmt::format("--port must be 0 to {}", last));
@@ -154,7 +155,7 @@ class LocalCluster {
     if (data && data->find_first_of(",\\") != std::string::npos)
       throw UsageError("--data: the path must not contain a comma or a backslash");
     const int existing = data ? nodesIn(*data) : 0;
-    const Layout layout = layoutOf(arguments_, existing);
+    const ClusterLayout layout = layoutOf(arguments_, existing);
     directory_ = data ? *data : temporary_.emplace().path();
     std::filesystem::create_directories(directory_);
     lock_.emplace(directory_);
@@ -169,7 +170,7 @@ class LocalCluster {
   }
 
   /// Returns true when all nodes are ready, and false if a node ends or a signal arrives first.
-  bool startAll(Processes& processes) {
+  bool startAll(NodeProcesses& processes) {
     for (faults::Slot slot = 1; slot <= nodes_.size(); ++slot) orThrow(processes.start(slot));
     while (processes.count(faults::NodeState::Serving) < nodes_.size()) {
       if (Supervisor::stopRequested || processes.count(faults::NodeState::Stopped) != 0) return false;
@@ -240,14 +241,14 @@ class LocalCluster {
 
   /// Runs until a stop is requested or the last node ends. Returns 1 if any node exited on its own.
   int runPlain() {
-    Processes processes(nodes_, prepareDirectories(nodes_), -1);
+    NodeProcesses processes(nodes_, prepareDirectories(nodes_), -1);
     if (!startAll(processes)) return codeOfUnfinishedStart();
     const auto registry = startRegistry();
     if (!command_.empty()) return runCommand({});
     announce({});
     std::size_t ended = 0;
     while (!Supervisor::stopRequested && ended < nodes_.size()) {
-      Supervisor::nap();
+      Supervisor::sleepBriefly();
       ended = processes.count(faults::NodeState::Stopped);
     }
     return ended == 0 ? 0 : 1;
@@ -263,7 +264,7 @@ class LocalCluster {
     const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
     if (file) orThrow(faults::parseScenario(scenario, *shared.faultTable));
 
-    Processes processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
+    NodeProcesses processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
     if (!startAll(processes)) return codeOfUnfinishedStart();
     const auto registry = startRegistry();
     ui::Timeline timeline;
@@ -296,7 +297,7 @@ class LocalCluster {
       }
     }
     while (!Supervisor::stopRequested) {
-      Supervisor::nap();
+      Supervisor::sleepBriefly();
       (void)processes.count(faults::NodeState::Stopped);  // reports the nodes that have ended
     }
     return 0;

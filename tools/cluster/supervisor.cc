@@ -20,7 +20,7 @@
 namespace klamm::tools {
 namespace {
 
-constexpr int kNapMs = 100;
+constexpr int kBriefSleepMs = 100;
 constexpr int kInputCheckMs = 20;
 
 std::atomic<bool> hasCommand = false;
@@ -117,7 +117,7 @@ Supervisor::~Supervisor() {
   if (watcher_.joinable()) watcher_.join();
 }
 
-void Supervisor::nap() { (void)::poll(nullptr, 0, kNapMs); }
+void Supervisor::sleepBriefly() { (void)::poll(nullptr, 0, kBriefSleepMs); }
 
 int Supervisor::run(std::vector<std::string> command, const PropertyMap& variables) {
   hasCommand = true;
@@ -127,7 +127,7 @@ int Supervisor::run(std::vector<std::string> command, const PropertyMap& variabl
   int status = 0;
   while (::waitpid(child, &status, WNOHANG) == 0) {
     if (const int number = signalToForward.exchange(0); number != 0) ::kill(child, number);
-    nap();
+    sleepBriefly();
   }
   return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }

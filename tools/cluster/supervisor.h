@@ -34,7 +34,7 @@ class Supervisor {
   static inline std::atomic<bool> stopRequested = false;
 
   /// Sleeps for a short time, or until a signal arrives.
-  static void nap();
+  static void sleepBriefly();
   /// Runs a command with additional environment variables. Signals go to the command instead of requesting a stop, so
   /// that it can use the cluster while it shuts down. Returns the exit code as a shell would.
   static int run(std::vector<std::string> command, const PropertyMap& variables);

@@ -86,11 +86,11 @@ void expandMembers(std::string& json, const Buffer& body, std::int16_t version) 
   replaceValues(json, "assignment", assignments);
 }
 
-Contents unreadable(const record::RecordView& record, std::string_view why) {
+RecordContents unreadable(const record::RecordView& record, std::string_view why) {
   return {fmt::format("Error at offset {}, skipping. {}", record.offset, why), {}};
 }
 
-Contents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
+RecordContents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
   if (!record.key)
     return unreadable(record, "Failed to decode message using offset topic decoder (message had a missing key)");
   const Buffer key = Buffer::unowned(*record.key);
@@ -101,7 +101,7 @@ Contents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
     return {fmt::format("Unknown record type {} at offset {}, skipping.", *type, record.offset), {}};
   StoredMessage keyMessage(*keyInfo);
   if (auto status = keyMessage.read(key.slice(2), 0); !status) return unreadable(record, status.error().context());
-  Contents contents;
+  RecordContents contents;
   contents.key = fmt::format(R"({{"type":"{}","data":{}}})", *type, keyMessage.json(0));
   if (!record.value) {
     contents.payload = "<DELETE>";
@@ -121,7 +121,7 @@ Contents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
   return contents;
 }
 
-Contents metadataRecord(const record::RecordView& record) {
+RecordContents metadataRecord(const record::RecordView& record) {
   if (record.value && !record.value->empty() && record.value->front() != std::byte{protocol::kMetadataFrameVersion}) {
     return {{},
             fmt::format("Error at {}, skipping. Could not deserialize metadata record due to unknown frame version "
@@ -157,10 +157,10 @@ std::string controlJson(const record::RecordView& record) {
 
 }  // namespace
 
-Contents decodeContents(Decoder decoder, const record::RecordView& record) {
+RecordContents decodeContents(Decoder decoder, const record::RecordView& record) {
   if (decoder == Decoder::ClusterMetadata) return metadataRecord(record);
   if (decoder != Decoder::Text) return coordinatorRecord(decoder, record);
-  Contents contents;
+  RecordContents contents;
   if (record.key) contents.key = javaText(*record.key);
   if (record.value) contents.payload = javaText(*record.value);
   return contents;

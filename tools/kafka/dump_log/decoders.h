@@ -11,12 +11,12 @@ namespace klamm::tools::dump {
 enum class Decoder { Text, Offsets, ClusterMetadata, TransactionLog, ShareGroupState };
 
 /// The printable key and payload, if present.
-struct Contents {
+struct RecordContents {
   std::optional<std::string> key = {};
   std::optional<std::string> payload = {};
 };
 
-[[nodiscard]] Contents decodeContents(Decoder decoder, const record::RecordView& record);
+[[nodiscard]] RecordContents decodeContents(Decoder decoder, const record::RecordView& record);
 
 /// Describes any type of control record, for example " endTxnMarker: COMMIT coordinatorEpoch: 0".
 [[nodiscard]] std::string describeControlRecord(const record::RecordView& record);

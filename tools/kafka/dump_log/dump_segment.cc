@@ -58,7 +58,7 @@ void printRecord(const RecordBatchView& batch, const RecordView& record, const D
     if (header.isControl()) line += describeControlRecord(record);
   }
   if (dumpOptions.contents && !header.isControl()) {
-    const Contents contents = decodeContents(dumpOptions.decoder, record);
+    const RecordContents contents = decodeContents(dumpOptions.decoder, record);
     const auto add = [&line](std::string_view name, const std::string& text) {
       line.append(line.empty() ? "| " : " ").append(name).append(text);
     };

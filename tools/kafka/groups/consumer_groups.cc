@@ -93,7 +93,7 @@ void fillEnds(Admin& admin, std::optional<Millis> timeout, std::vector<GroupPart
   for (const GroupPartition& row : rows) partitions.push_back({row.topic, row.partition});
   if (partitions.empty()) return;
   std::map<TopicPartition, OffsetSpec> wanted;
-  for (const TopicPartition& partition : findPartitions(admin, partitions, timeout).led)
+  for (const TopicPartition& partition : findPartitions(admin, partitions, timeout).withLeader)
     wanted[partition] = OffsetSpec::latest();
   if (wanted.empty()) return;
   const auto ends = admin.listOffsets(std::move(wanted), {.timeout = timeout});

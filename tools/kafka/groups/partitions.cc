@@ -7,12 +7,12 @@ namespace klamm::tools {
 FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions, std::optional<Millis> timeout) {
   std::set<std::string> names;
   for (const TopicPartition& partition : partitions) names.insert(partition.topic);
-  std::map<TopicPartition, bool> isLed;
+  std::map<TopicPartition, bool> hasLeader;
   std::set<std::string> hidden;
   for (const auto& [name, topic] : admin.describeTopics({names.begin(), names.end()}, {.timeout = timeout}).values) {
     try {
       for (const TopicPartitionInfo& info : topic.get().partitions)
-        isLed[{name, info.partition}] = info.leader && !info.leader->isEmpty();
+        hasLeader[{name, info.partition}] = info.leader && !info.leader->isEmpty();
     } catch (const UnknownTopicOrPartitionException&) {
     } catch (const TopicAuthorizationException&) {
       hidden.insert(name);
@@ -20,10 +20,10 @@ FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions, 
   }
   FoundPartitions present;
   for (const TopicPartition& partition : partitions) {
-    const auto found = isLed.find(partition);
+    const auto found = hasLeader.find(partition);
     const bool isHidden = hidden.contains(partition.topic);
-    if (found != isLed.end() || isHidden) present.existing.insert(partition);
-    if (isHidden || (found != isLed.end() && found->second)) present.led.insert(partition);
+    if (found != hasLeader.end() || isHidden) present.existing.insert(partition);
+    if (isHidden || (found != hasLeader.end() && found->second)) present.withLeader.insert(partition);
   }
   return present;
 }

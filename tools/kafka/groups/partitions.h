@@ -10,7 +10,7 @@ namespace klamm::tools {
 /// If the client may not describe a topic, its partitions are assumed to exist and have leaders.
 struct FoundPartitions {
   std::set<TopicPartition> existing = {};
-  std::set<TopicPartition> led = {};  ///< the subset that currently has a leader
+  std::set<TopicPartition> withLeader = {};  ///< the subset that currently has a leader
 };
 
 /// Admin::listOffsets fails for a missing topic and waits for a missing or leaderless partition, so call this first.

@@ -66,7 +66,7 @@ void requirePartitions(Admin& admin, const TopicPartitions& partitions) {
   if (const std::string missing = without(partitions, present.existing); !missing.empty())
     throw UnknownTopicOrPartitionException(
         Error(ErrorCode::UnknownTopicOrPartition, fmt::format("The partitions \"{}\" do not exist", missing)));
-  if (const std::string orphans = without(partitions, present.led); !orphans.empty())
+  if (const std::string orphans = without(partitions, present.withLeader); !orphans.empty())
     throw LeaderNotAvailableException(
         Error(ErrorCode::LeaderNotAvailable, fmt::format("The partitions \"{}\" have no leader", orphans)));
 }

@@ -23,9 +23,9 @@ ConfigResource topicResource(const std::string& name) { return {ConfigResource::
 AlterConfigOp deletion(const char* key) { return {key, {}, AlterConfigOp::Type::Delete}; }
 
 /// Places one partition after another on the least loaded brokers.
-class Placer {
+class ReplicaPlacer {
  public:
-  explicit Placer(const std::vector<Node>& brokers) : brokers_(brokers) {}
+  explicit ReplicaPlacer(const std::vector<Node>& brokers) : brokers_(brokers) {}
 
   /// `count` is at most the number of brokers.
   std::vector<std::int32_t> place(std::size_t count) {
@@ -140,7 +140,7 @@ Assignment proposeAssignment(const Assignment& current, const std::vector<Node>&
           "Not all brokers have rack information. Add --disable-rack-aware in command line to make replica assignment "
           "without rack information.");
   }
-  Placer placer(brokers);
+  ReplicaPlacer placer(brokers);
   Assignment proposed;
   for (const auto& [partition, replicas] : current) {
     if (replicas.size() > brokers.size())

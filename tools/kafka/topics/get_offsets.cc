@@ -52,64 +52,65 @@ OffsetSpec parseTime(const std::string& text) {
 }
 
 /// Selects the partitions from `first` to `last`, both included, of the matching topics.
-struct Rule {
+struct PartitionFilter {
   std::shared_ptr<const NamePattern> topics = {};
   std::int32_t first = 0;
   std::int32_t last = std::numeric_limits<std::int32_t>::max();
 };
 
-Rule wholeTopics(const std::string& regex) {
-  Rule rule{std::make_shared<NamePattern>(topicPattern(regex))};
-  if (!rule.topics->error().empty()) throw UsageError(regex + " is an invalid regex: " + rule.topics->error());
-  return rule;
+PartitionFilter wholeTopics(const std::string& regex) {
+  PartitionFilter filter{std::make_shared<NamePattern>(topicPattern(regex))};
+  if (!filter.topics->error().empty()) throw UsageError(regex + " is an invalid regex: " + filter.topics->error());
+  return filter;
 }
 
-Rule parseRule(const std::string& text) {
+PartitionFilter parsePartitionFilter(const std::string& text) {
   const auto bound = [&](const std::string& digits) {
     const auto number = parseDecimal<std::int32_t>(digits);
     if (!number || digits.starts_with('-')) throw UsageError("Invalid rule specification: " + text);
     return *number;
   };
   const std::size_t colon = text.find(':');
-  Rule rule = wholeTopics(colon == 0 ? ".*" : text.substr(0, colon));
+  PartitionFilter filter = wholeTopics(colon == 0 ? ".*" : text.substr(0, colon));
   const std::string range = colon == std::string::npos ? "" : text.substr(colon + 1);
-  if (range.empty()) return rule;
+  if (range.empty()) return filter;
   const std::size_t dash = range.find('-');
-  if (dash != 0) rule.first = bound(range.substr(0, dash));
+  if (dash != 0) filter.first = bound(range.substr(0, dash));
   if (dash == std::string::npos)
-    rule.last = rule.first;
+    filter.last = filter.first;
   else if (dash + 1 < range.size())
-    rule.last = bound(range.substr(dash + 1)) - 1;
-  return rule;
+    filter.last = bound(range.substr(dash + 1)) - 1;
+  return filter;
 }
 
-std::vector<Rule> rulesOf(const Arguments& arguments) {
+std::vector<PartitionFilter> partitionFiltersOf(const Arguments& arguments) {
   if (arguments.has("topic-partitions") && (arguments.has("topic") || arguments.has("partitions")))
     throw UsageError("--topic-partitions cannot be used with --topic or --partitions");
-  std::vector<Rule> rules;
-  for (const std::string& text : splitList(arguments.textOr("topic-partitions", ""))) rules.push_back(parseRule(text));
-  const Rule whole = wholeTopics(arguments.textOr("topic", ".*"));
+  std::vector<PartitionFilter> filters;
+  for (const std::string& text : splitList(arguments.textOr("topic-partitions", "")))
+    filters.push_back(parsePartitionFilter(text));
+  const PartitionFilter whole = wholeTopics(arguments.textOr("topic", ".*"));
   for (const std::int32_t index : idsOf(arguments, "partitions", "partition"))
-    rules.push_back({whole.topics, index, index});
-  if (rules.empty()) rules.push_back(whole);
-  return rules;
+    filters.push_back({whole.topics, index, index});
+  if (filters.empty()) filters.push_back(whole);
+  return filters;
 }
 
 std::map<TopicPartition, OffsetSpec> selectPartitions(Admin& admin, const Arguments& arguments) {
-  const auto rules = rulesOf(arguments);
+  const auto filters = partitionFiltersOf(arguments);
   const OffsetSpec time = parseTime(arguments.textOr("time", "latest"));
-  std::map<std::string, std::vector<Rule>> rulesByTopic;
+  std::map<std::string, std::vector<PartitionFilter>> filtersByTopic;
   for (const auto& name :
        keyList(admin.listTopics({.listInternal = !arguments.has("exclude-internal-topics")}).get())) {
-    for (const Rule& rule : rules)
-      if (rule.topics->matches(name)) rulesByTopic[name].push_back(rule);
+    for (const PartitionFilter& filter : filters)
+      if (filter.topics->matches(name)) filtersByTopic[name].push_back(filter);
   }
   std::map<TopicPartition, OffsetSpec> selected;
-  const auto described = admin.describeTopics(keyList(rulesByTopic));
+  const auto described = admin.describeTopics(keyList(filtersByTopic));
   for (const auto& [name, topic] : described.values) {
-    for (const Rule& rule : rulesByTopic.at(name)) {
+    for (const PartitionFilter& filter : filtersByTopic.at(name)) {
       for (const auto& info : topic.get().partitions)
-        if (info.partition >= rule.first && info.partition <= rule.last) selected[{name, info.partition}] = time;
+        if (info.partition >= filter.first && info.partition <= filter.last) selected[{name, info.partition}] = time;
     }
   }
   if (selected.empty())
