@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/processes.h"
+#include "cluster/node_processes.h"
 
 namespace klamm::tools {
 

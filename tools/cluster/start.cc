@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "cluster/directories.h"
+#include "cluster/node_processes.h"
 #include "cluster/own_console.h"
-#include "cluster/processes.h"
 #include "cluster/secured.h"
 #include "cluster/supervisor.h"
 #include "common/server_config.h"

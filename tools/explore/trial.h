@@ -14,8 +14,8 @@
 
 #include "base/mutex.h"
 #include "base/thread.h"
+#include "explore/abandoned_transactions.h"
 #include "explore/outcome.h"
-#include "explore/transactions.h"
 
 namespace klamm::explore {
 

@@ -8,7 +8,7 @@
 #include "common/arguments.h"
 #include "kafka/perf/date_format.h"
 #include "kafka/perf/latency_histogram.h"
-#include "kafka/perf/pace.h"
+#include "kafka/perf/throughput_throttler.h"
 
 namespace klamm::tools {
 namespace {

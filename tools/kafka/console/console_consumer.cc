@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
-#include "kafka/console/console_reading.h"
+#include "kafka/console/console_loop.h"
 
 namespace klamm::tools {
 namespace {

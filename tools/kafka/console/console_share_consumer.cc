@@ -4,7 +4,7 @@
 #include <klamm/share_consumer.h>
 
 #include "common/styled_text.h"
-#include "kafka/console/console_reading.h"
+#include "kafka/console/console_loop.h"
 
 namespace klamm::tools {
 namespace {

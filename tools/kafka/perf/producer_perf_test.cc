@@ -12,8 +12,8 @@
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "kafka/perf/latency_histogram.h"
-#include "kafka/perf/pace.h"
 #include "kafka/perf/print_metrics.h"
+#include "kafka/perf/throughput_throttler.h"
 
 namespace klamm::tools {
 namespace {

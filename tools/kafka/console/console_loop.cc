@@ -1,4 +1,4 @@
-#include "kafka/console/console_reading.h"
+#include "kafka/console/console_loop.h"
 
 #include <fmt/format.h>
 

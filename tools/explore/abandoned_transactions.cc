@@ -1,4 +1,4 @@
-#include "explore/transactions.h"
+#include "explore/abandoned_transactions.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "cluster/processes.h"
+#include "cluster/node_processes.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
