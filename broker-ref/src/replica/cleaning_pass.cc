@@ -81,8 +81,9 @@ void CleaningPass::resume(const Status& outcome) {
       continueSwap(log, outcome);
       return;
     }
-    if (std::int64_t& gone = log.compactionHistory().deletionsGoneBelow; gone < cleaner.deletionsGoneBelow()) {
-      gone = cleaner.deletionsGoneBelow();
+    log::CompactionHistory& history = log.compactionHistory();
+    if (history.deletionsGoneBelow < cleaner.deletionsGoneBelow()) {
+      history.deletionsGoneBelow = cleaner.deletionsGoneBelow();
       saveCheckpoints();
       return;
     }
@@ -111,9 +112,9 @@ void CleaningPass::resume(const Status& outcome) {
 }
 
 void CleaningPass::step() {
-  const auto job = [shared = workerState_]() -> Status {
+  const auto job = [state = workerState_]() -> Status {
     try {
-      KLAMM_TRY_ASSIGN(shared->bytes, shared->cleaner->step());
+      KLAMM_TRY_ASSIGN(state->bytes, state->cleaner->step());
       return {};
     } catch (const std::bad_alloc&) {
       return klamm::fail(ErrorCode::KafkaStorageError, "out of memory");
@@ -150,20 +151,23 @@ void CleaningPass::retrySwap(const Error& why) {
 }
 
 void CleaningPass::syncDirectory() {
-  const auto job = [shared = workerState_] {
-    const log::CleaningPlan& plan = shared->cleaner->plan();
+  const auto job = [state = workerState_] {
+    const log::CleaningPlan& plan = state->cleaner->plan();
     return plan.disk->sync({&plan.directory, 1});
   };
   options_.worker.run(job, lifetime_.guard([this](const Status& synced) {
     // Only a failure to open the directory is retried. Any other takes the log offline first.
-    synced ? resume(synced) : retrySwap(synced.error());
-    return;
+    if (synced)
+      resume(synced);
+    else
+      retrySwap(synced.error());
   }));
 }
 
 void CleaningPass::fail(Partition& partition, const Error& error) {
   if (error.code() == ErrorCode::KafkaStorageError) {
-    partition.compaction().notBefore = options_.loop.now() + kPassRetryDelay.after(++partition.compaction().failures);
+    ++partition.compaction().failures;
+    partition.compaction().notBefore = options_.loop.now() + kPassRetryDelay.after(partition.compaction().failures);
     options_.log.warn("{}: cannot be compacted now: {}", partition_.toString(), error.context());
   } else {
     partition.compaction().notBefore = TimePoint::max();
@@ -176,12 +180,15 @@ void CleaningPass::end() {
   ready_.reset();
   if (Partition* partition = find()) partition->log().pinSegmentsFrom(INT64_MAX);
   // A failed log may be in the middle of a swap. The next start needs all of its files.
-  const auto job = [shared = workerState_, removesFiles = find() != nullptr] {
-    const Status removed = removesFiles ? log::removeCleanedFiles(shared->cleaner->plan()) : Status();
-    shared->cleaner.reset();
+  const auto job = [state = workerState_, removesFiles = find() != nullptr] {
+    const Status removed = removesFiles ? log::removeCleanedFiles(state->cleaner->plan()) : Status();
+    state->cleaner.reset();
     return removed;  // the next pass tries again
   };
-  options_.worker.run(job, lifetime_.guard([this](const Status&) { std::exchange(options_.done, {})(); }));
+  options_.worker.run(job, lifetime_.guard([this](const Status&) {
+    const auto done = std::exchange(options_.done, {});
+    done();
+  }));
 }
 
 }  // namespace klamm::broker

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 namespace {
 
@@ -25,7 +27,8 @@ DelayedFetch::DelayedFetch(ReplicaManager& manager, Purgatory::Id id, const Fetc
 }
 
 void DelayedFetch::add(std::vector<FetchPartition> wanted) {
-  for (FetchPartition& one : wanted) partitions_.push_back({.error = one.rejection, .wanted = std::move(one)});
+  for (FetchPartition& partition : wanted)
+    partitions_.push_back({.error = partition.rejection, .wanted = std::move(partition)});
 }
 
 void DelayedFetch::addLate() {
@@ -35,10 +38,17 @@ void DelayedFetch::addLate() {
 bool DelayedFetch::readNext() {
   if (next_ == 0) {
     budget_ = static_cast<std::uint64_t>(std::max(0, params_.maxBytes));
-    bytes_ = totalAppended_ = arrived_ = 0;
-    mustRespond_ = isLimited_ = isUncommitted_ = false;
+    bytes_ = 0;
+    totalAppended_ = 0;
+    arrived_ = 0;
+    mustRespond_ = false;
+    isLimited_ = false;
+    isUncommitted_ = false;
   }
-  if (next_ < partitions_.size()) read(partitions_[next_++]);
+  if (next_ < partitions_.size()) {
+    read(partitions_[next_]);
+    ++next_;
+  }
   addLate();
   return next_ < partitions_.size();
 }
@@ -66,6 +76,7 @@ void DelayedFetch::readAll() {
 }
 
 bool DelayedFetch::respondIfEnough() {
+  KLAMM_CHECK(next_ == partitions_.size());
   isFirstRead_ = false;
   const auto enough = static_cast<std::uint64_t>(std::max(0, params_.minBytes));
   const bool waitingHelps = hasReadable_ && !mustRespond_ && !(isLimited_ && bytes_ > 0);
@@ -111,9 +122,9 @@ std::vector<Purgatory::Key> DelayedFetch::keys() {
   std::vector<Purgatory::Key> keys;
   keys.reserve(partitions_.size());
   std::uint64_t totalAppended = 0;
-  for (const FetchedPartition& one : partitions_) {
-    const Partition* partition = manager_.find(one.wanted.partition);
-    if (partition == nullptr || one.wanted.rejection != ErrorCode::None) continue;
+  for (const FetchedPartition& fetched : partitions_) {
+    const Partition* partition = manager_.find(fetched.wanted.partition);
+    if (partition == nullptr || fetched.wanted.rejection != ErrorCode::None) continue;
     keys.push_back(partition);
     totalAppended += partition->log().bytesAppended();
   }

@@ -80,11 +80,11 @@ void FetchService::fetch(FetchCall call, Done done) {
   FetchContext session =
       sessions_.begin(call.request, fields::kTopicId.contains(call.version), loop_.now(), readerOf(call));
   if (session.kind == FetchContext::Kind::Failed) {
-    done({{session.error}});
+    done({.session = {.error = session.error}});
     return;
   }
   if (call.isThrottled) {
-    done({{ErrorCode::None, session.sessionId}});
+    done({.session = {.sessionId = session.sessionId}});
     return;
   }
   auto pending = std::make_shared<PendingFetch>(PendingFetch{std::move(call), std::move(done), std::move(session)});
@@ -92,7 +92,10 @@ void FetchService::fetch(FetchCall call, Done done) {
   pending->wanted.reserve(pending->session.partitions.size());
   slicer_.run([this, pending, next = pending->session.partitions.cbegin()]() mutable {
     const auto end = pending->session.partitions.cend();
-    if (next != end) pending->wanted.push_back(resolve(pending->call, *next++));
+    if (next != end) {
+      pending->wanted.push_back(resolve(pending->call, *next));
+      ++next;
+    }
     if (next != end) return true;
     read(pending);
     return false;
@@ -125,17 +128,17 @@ FetchResult FetchService::finish(PendingFetch& pending, std::vector<FetchedParti
   if (latest != pendingFetches_.end() && latest->second.lock().get() == &pending) pendingFetches_.erase(latest);
   const SessionOutcome result = sessions_.finish(session, loop_.now());
   if (result.error != ErrorCode::None) return {result};
-  std::erase_if(partitions, [&](const FetchedPartition& one) {
-    const TopicPartition& name = one.wanted.partition;
-    const SessionPartitionKey key{one.wanted.topicId, session.usesTopicIds ? "" : name.topic, name.partition};
+  std::erase_if(partitions, [&](const FetchedPartition& fetched) {
+    const TopicPartition& name = fetched.wanted.partition;
+    const SessionPartitionKey key{fetched.wanted.topicId, session.usesTopicIds ? "" : name.topic, name.partition};
     const bool isIncluded = sessions_.report(session, key,
-                                             {.highWatermark = one.highWatermark,
-                                              .logStartOffset = one.logStartOffset,
-                                              .hasRecords = !one.records.empty(),
-                                              .failed = one.error != ErrorCode::None,
-                                              .diverging = one.divergingEpoch.has_value(),
-                                              .redirects = one.preferredReadReplica >= 0});
-    if (Partition* idle = replicas_.findIfIdle(pending.call.params, one)) sessions_.setIdle(session, key, *idle);
+                                             {.highWatermark = fetched.highWatermark,
+                                              .logStartOffset = fetched.logStartOffset,
+                                              .hasRecords = !fetched.records.empty(),
+                                              .failed = fetched.error != ErrorCode::None,
+                                              .diverging = fetched.divergingEpoch.has_value(),
+                                              .redirects = fetched.preferredReadReplica >= 0});
+    if (Partition* idle = replicas_.findIfIdle(pending.call.params, fetched)) sessions_.setIdle(session, key, *idle);
     return !isIncluded;
   });
   return {result, std::move(partitions)};

@@ -4,6 +4,8 @@
 #include <limits>
 #include <unordered_set>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 
 namespace {
@@ -122,7 +124,9 @@ void FetchSessions::setIdle(const FetchContext& context, const SessionPartitionK
   if (context.kind != FetchContext::Kind::Incremental) return;
   Session& session = *sessions_.at(context.sessionId);
   const auto found = session.entries.find(key);
-  if (found == session.entries.end() || !idle_[&replica].emplace(session.id, &found->second).second) return;
+  if (found == session.entries.end()) return;
+  const bool isNew = idle_[&replica].emplace(session.id, &found->second).second;
+  if (!isNew) return;
   found->second.idleReplica = &replica;
   session.active.erase(found->second.turn);
 }
@@ -131,7 +135,8 @@ void FetchSessions::wake(Session& session, Entry& entry) {
   Partition* replica = std::exchange(entry.idleReplica, nullptr);
   if (replica == nullptr) return;
   const auto readers = idle_.find(replica);
-  readers->second.erase(session.id);
+  const std::size_t erased = readers->second.erase(session.id);
+  KLAMM_CHECK(erased == 1);  // idle_ lists every idle entry
   if (readers->second.empty()) idle_.erase(readers);
   session.active.emplace(entry.turn, &entry);
   if (onWoken_)
@@ -180,8 +185,8 @@ FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& reque
   Session& session = *found->second;
   if (session.epoch != request.sessionEpoch) return reject(ErrorCode::InvalidFetchSessionEpoch);
   if (session.usesTopicIds != usesTopicIds) return reject(ErrorCode::FetchSessionTopicIdError);
-  if (session.entries.size() + partitionsIn(request) >
-      2 * kMaxSessionPartitions) {  // doubled because the request may repeat every partition in the session
+  // The limit is doubled because the request may repeat every partition in the session.
+  if (session.entries.size() + partitionsIn(request) > 2 * kMaxSessionPartitions) {
     close(session.id);
     return reject(ErrorCode::FetchSessionIdNotFound);  // the client starts over and gets no session
   }
@@ -196,8 +201,8 @@ FetchContext FetchSessions::beginIncremental(const protocol::FetchRequest& reque
       forget(session, keyOf(topic.topicId, topic.topic, partition, usesTopicIds));
   if (session.entries.empty()) {
     close(session.id);
-    context.partitions =
-        withoutRepeats(partitionsOf(request, usesTopicIds));  // a request may both list and forget a partition
+    // A request may both list and forget a partition.
+    context.partitions = withoutRepeats(partitionsOf(request, usesTopicIds));
     return context;
   }
   session.lastUsed = now;
@@ -241,7 +246,8 @@ std::int32_t FetchSessions::create(const FetchContext& context, TimePoint now) {
   auto session = std::make_unique<Session>();
   session->usesTopicIds = context.usesTopicIds;
   session->isFollower = context.isFollower;
-  session->created = session->lastUsed = now;
+  session->created = now;
+  session->lastUsed = now;
   for (const SessionPartition& partition : context.partitions) put(*session, partition);
   do {
     session->id = static_cast<std::int32_t>(random_.below(std::numeric_limits<std::int32_t>::max() - 1ULL)) + 1;

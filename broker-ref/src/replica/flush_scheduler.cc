@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 namespace {
 
@@ -39,13 +41,17 @@ void FlushScheduler::start() {
 
 /// Only transient failures are retried. After a failed sync, the directory goes offline and the partition is dropped.
 void FlushScheduler::finish(const Status& outcome) {
+  KLAMM_CHECK(isFlushing_);
   isFlushing_ = false;
   failure_ = outcome ? Error() : outcome.error();
   if (failure_) {
     timer_.runBy(loop_.now() + kFlushRetryDelay);
     return;
   }
-  isDue_ ? start() : update();
+  if (isDue_)
+    start();
+  else
+    update();
 }
 
 }  // namespace klamm::broker

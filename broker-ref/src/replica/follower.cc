@@ -65,17 +65,21 @@ namespace {
                                              const protocol::FetchResponse::PartitionData& response,
                                              const Buffer& batches, bool mayMissDeletions) {
   // Apache Kafka does not send this offset, so any of its gaps may hide a deletion.
-  const std::int64_t gone = response.snapshotId.endOffset >= 0 ? response.snapshotId.endOffset : response.highWatermark;
-  const std::int64_t compacted = std::max(gone, response.highWatermark);
-  const std::int64_t gaps = log.logEndOffset() < compacted ? endOfGaps(batches, log.logEndOffset()) : 0;
-  if (gaps == 0) return FollowResult::Appended;
-  const bool missesDeletions = log.logEndOffset() < gone;
-  if (missesDeletions && mayMissDeletions)
-    return startAt(log, response.logStartOffset).map([](FollowResult) { return FollowResult::Emptied; });
+  const std::int64_t deletionsGoneBelow =
+      response.snapshotId.endOffset >= 0 ? response.snapshotId.endOffset : response.highWatermark;
+  const std::int64_t compacted = std::max(deletionsGoneBelow, response.highWatermark);
+  const std::int64_t gapsEnd = log.logEndOffset() < compacted ? endOfGaps(batches, log.logEndOffset()) : 0;
+  if (gapsEnd == 0) return FollowResult::Appended;
+  const bool missesDeletions = log.logEndOffset() < deletionsGoneBelow;
+  if (missesDeletions && mayMissDeletions) {
+    KLAMM_TRY(log.truncateFullyAndStartAt(response.logStartOffset));
+    return FollowResult::Emptied;
+  }
   log::CompactionHistory& history = log.compactionHistory();
   history.replacedBelow = std::max(history.replacedBelow, compacted);
-  if (!missesDeletions || history.deletionsGoneBelow >= std::min(gone, gaps)) return FollowResult::Appended;
-  history.deletionsGoneBelow = gone;
+  if (!missesDeletions || history.deletionsGoneBelow >= std::min(deletionsGoneBelow, gapsEnd))
+    return FollowResult::Appended;
+  history.deletionsGoneBelow = deletionsGoneBelow;
   return FollowResult::Postponed;
 }
 

@@ -44,7 +44,7 @@ std::vector<InSyncReplicas::Member> InSyncReplicas::committed() const {
 
 bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd, std::int64_t requiredEnd) {
   const auto follower = std::find_if(followers_.begin(), followers_.end(),
-                                     [&](const Follower& one) { return one.last.broker == fetch.broker; });
+                                     [&](const Follower& known) { return known.last.broker == fetch.broker; });
   // A late fetch from the broker's previous process says nothing about its current process.
   if (follower == followers_.end() || fetch.brokerEpoch < follower->last.brokerEpoch) return false;
   if (fetch.offset >= leaderEnd)
@@ -113,14 +113,15 @@ std::int64_t InSyncReplicas::replicatedEnd(std::int64_t leaderEnd) const noexcep
 }
 
 bool InSyncReplicas::isInSyncAt(std::int32_t broker, std::int64_t offset) const noexcept {
-  return std::any_of(followers_.begin(), followers_.end(), [&](const Follower& one) {
-    return one.state == State::InSync && one.last.broker == broker && one.last.offset == offset;
+  return std::any_of(followers_.begin(), followers_.end(), [&](const Follower& follower) {
+    return follower.state == State::InSync && follower.last.broker == broker && follower.last.offset == offset;
   });
 }
 
 bool InSyncReplicas::hasFetchedAfter(TimePoint time) const noexcept {
-  return std::any_of(followers_.begin(), followers_.end(),
-                     [time](const Follower& one) { return one.state == State::InSync && one.last.time > time; });
+  return std::any_of(followers_.begin(), followers_.end(), [time](const Follower& follower) {
+    return follower.state == State::InSync && follower.last.time > time;
+  });
 }
 
 std::int64_t InSyncReplicas::fetchOffsetOf(std::int32_t broker) const noexcept {

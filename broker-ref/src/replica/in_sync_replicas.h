@@ -30,10 +30,10 @@ enum class FollowerState : std::uint8_t {
 
 /// A follower that leaves the ISR is forgotten, and starts again as Lagging.
 ///
-///     Lagging                  -> Close     it was caught up a moment ago
-///     Lagging, Close           -> Proposed  it has all committed records
-///     Close, Proposed          -> Lagging   it fell behind again, or the controller left the ISR unchanged
-///     Lagging, Close, Proposed -> InSync    the metadata lists it in the ISR
+///     Lagging                       -> CatchingUp  it was caught up a moment ago
+///     Lagging, CatchingUp           -> Proposed    it has all committed records
+///     CatchingUp, Proposed          -> Lagging     it fell behind again, or the controller left the ISR unchanged
+///     Lagging, CatchingUp, Proposed -> InSync      the metadata lists it in the ISR
 inline constexpr StateTable<FollowerState, 4> kFollowerStates(
     "Follower",
     {{FollowerState::Lagging, "Lagging", {FollowerState::CatchingUp, FollowerState::Proposed, FollowerState::InSync}},

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 
 LogCleanerManager::LogCleanerManager(Options options, const CleanerConfig& config)
@@ -11,7 +13,8 @@ LogCleanerManager::LogCleanerManager(Options options, const CleanerConfig& confi
 }
 
 void LogCleanerManager::configure(const CleanerConfig& config) {
-  if (std::exchange(config_, config) == config) return;
+  if (config_ == config) return;
+  config_ = config;
   throttledUntil_ = {};
   for (const auto& [thread, pass] : passes_) pass->wake();
   timer_.setAfter({});
@@ -24,11 +27,13 @@ bool LogCleanerManager::skipBackoffIfDue(Partition& partition) {
 }
 
 bool LogCleanerManager::hasPass(const Partition& partition) const {
-  return std::ranges::any_of(passes_, [&](auto& one) { return one.second->partition() == partition.topicPartition(); });
+  return std::ranges::any_of(passes_,
+                             [&](auto& entry) { return entry.second->partition() == partition.topicPartition(); });
 }
 
 void LogCleanerManager::search() {
-  if (passes_.size() >= config_.threads || std::exchange(isSearching_, true)) return;
+  if (passes_.size() >= config_.threads || isSearching_) return;
+  isSearching_ = true;
   options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = Candidate()]() mutable {
     Partition* partition = options_.replicas.after(cursor);
     if (partition == nullptr) {
@@ -64,6 +69,7 @@ void LogCleanerManager::finishSearch(const Candidate& dirtiest) {
 }
 
 void LogCleanerManager::startPass(Partition& partition, std::int64_t endOffset) {
+  KLAMM_CHECK(!hasPass(partition));  // two passes would replace the same segments
   std::size_t thread = 0;
   while (passes_.contains(thread)) ++thread;
   const auto done = [this, thread] {
@@ -98,7 +104,8 @@ TimePoint LogCleanerManager::throttle(std::uint64_t bytes) {
   constexpr double kMaxSeconds = 86'400;  // keeps an absurd rate from overflowing the clock
   const double rate = config_.maxBytesPerSecond;
   const std::chrono::duration<double> cost(rate > 0 ? std::min(static_cast<double>(bytes) / rate, kMaxSeconds) : 0);
-  return throttledUntil_ = std::max(throttledUntil_, options_.loop.now()) + std::chrono::duration_cast<Duration>(cost);
+  throttledUntil_ = std::max(throttledUntil_, options_.loop.now()) + std::chrono::duration_cast<Duration>(cost);
+  return throttledUntil_;
 }
 
 }  // namespace klamm::broker

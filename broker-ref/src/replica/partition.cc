@@ -120,11 +120,11 @@ bool Partition::updateHighWatermark() {
     for (const InSyncReplicas::Member& member : *proposal)
       KLAMM_CHECK(member.broker == localBroker_ || inSync_.fetchOffsetOf(member.broker) >= lowest);
   const std::int64_t stable = log_.lastStableOffset();
-  const std::int64_t now = log_.setHighWatermark(lowest);
-  KLAMM_CHECK(now == lowest && log_.lastStableOffset() >= stable);
+  const std::int64_t updated = log_.setHighWatermark(lowest);
+  KLAMM_CHECK(updated == lowest && log_.lastStableOffset() >= stable);
   // Iterate over a copy, because a listener may append, remove itself or add another listener.
   const auto listeners = listeners_;
-  for (const auto& listener : listeners) listener->onHighWatermarkUpdated(topicPartition(), now);
+  for (const auto& listener : listeners) listener->onHighWatermarkUpdated(topicPartition(), updated);
   return true;
 }
 

@@ -6,7 +6,8 @@ namespace klamm::broker {
 
 void ProducerIds::take(const RequestBlock& requestBlock, IdCallback done) {
   if (next_ < end_) {
-    done(next_++);
+    const std::int64_t id = next_++;
+    done(id);
     return;
   }
   if (waiting_.size() >= kMaxBacklog) {
@@ -14,12 +15,12 @@ void ProducerIds::take(const RequestBlock& requestBlock, IdCallback done) {
     return;
   }
   waiting_.push_back(std::move(done));
-  if (!std::exchange(isRequested_, true)) requestBlock();
+  requestOnce(requestBlock);
 }
 
 std::optional<std::int64_t> ProducerIds::tryTake(const RequestBlock& requestBlock) {
   if (next_ < end_) return next_++;
-  if (!std::exchange(isRequested_, true)) requestBlock();
+  requestOnce(requestBlock);
   return std::nullopt;
 }
 
@@ -34,9 +35,16 @@ void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const Req
   while (!waiting_.empty() && next_ < end_) {
     IdCallback done = std::move(waiting_.front());
     waiting_.pop_front();
-    done(next_++);
+    const std::int64_t id = next_++;
+    done(id);
   }
-  if (!waiting_.empty() && !std::exchange(isRequested_, true)) requestBlock();
+  if (!waiting_.empty()) requestOnce(requestBlock);
+}
+
+void ProducerIds::requestOnce(const RequestBlock& requestBlock) {
+  if (isRequested_) return;
+  isRequested_ = true;
+  requestBlock();
 }
 
 void ProducerIds::blockRejected(const Error& error) {

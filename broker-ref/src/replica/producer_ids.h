@@ -37,6 +37,10 @@ class ProducerIds {
 
  private:
   static constexpr std::size_t kMaxBacklog = 10'000;
+
+  /// Requests a block, unless a request is under way.
+  void requestOnce(const RequestBlock& requestBlock);
+
   std::int64_t next_ = 0;
   std::int64_t end_ = 0;
   bool isRequested_ = false;

@@ -1,20 +1,24 @@
 #include "replica/purgatory.h"
 
+#include "base/check.h"
+
 namespace klamm::broker {
 
 void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline,
                     std::int64_t rank) {
   for (const Key key : keys) watchers_[key].emplace(rank, id);
   byDeadline_.emplace(deadline, id);
-  waiting_.emplace(
-      id,
-      WaitingOperation{.operation = std::move(operation), .keys = std::move(keys), .deadline = deadline, .rank = rank});
+  WaitingOperation waiting{
+      .operation = std::move(operation), .keys = std::move(keys), .deadline = deadline, .rank = rank};
+  const bool isNew = waiting_.emplace(id, std::move(waiting)).second;
+  KLAMM_CHECK(isNew);  // otherwise the operation would never respond
 }
 
 void Purgatory::watch(Id id, Key key) {
   const auto found = waiting_.find(id);
   if (found == waiting_.end()) return;
-  if (watchers_[key].emplace(found->second.rank, id).second) found->second.keys.push_back(key);
+  const bool isNew = watchers_[key].emplace(found->second.rank, id).second;
+  if (isNew) found->second.keys.push_back(key);
 }
 
 std::vector<Purgatory::Id> Purgatory::watching(Key key) const {
@@ -75,8 +79,8 @@ std::unique_ptr<DelayedOperation> Purgatory::take(Id id) {
 }
 
 void Purgatory::notifyRemoved(std::unique_ptr<DelayedOperation> operation) {
-  DelayedOperation& left = *operation;
-  left.onRemoved(std::move(operation));
+  DelayedOperation& removed = *operation;
+  removed.onRemoved(std::move(operation));
 }
 
 bool Purgatory::expireOne(Id id) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/check.h"
 #include "protocol/special_timestamps.h"
 #include "replica/delayed_fetch.h"
 
@@ -19,6 +20,12 @@ constexpr std::uint64_t kBytesToWakeAnyFetch = std::uint64_t{1} << 31;
 [[nodiscard]] Result<bool> mayAcknowledge(const Partition& partition, std::int16_t requiredAcks, std::int64_t offset) {
   if (requiredAcks == 0) return true;
   return requiredAcks == 1 ? partition.isStored(offset) : partition.isCommitted(offset);
+}
+
+/// A reader without an isolation level sees the whole log.
+[[nodiscard]] std::int64_t lastFetchableOffset(const log::PartitionLog& log, std::optional<IsolationLevel> isolation) {
+  if (!isolation) return log.logEndOffset();
+  return *isolation == IsolationLevel::ReadCommitted ? log.lastStableOffset() : log.highWatermark();
 }
 
 /// Returns the key that a waiting append watches: the log if it waits for a flush, and otherwise the ISR. The appends
@@ -44,16 +51,20 @@ struct ReplicaManager::DelayedProduce final : DelayedOperation {
 
   bool tryComplete() override {
     const Partition* found = manager.find(partition);
-    const bool failed = found == nullptr && manager.whyMissing(partition) == ErrorCode::KafkaStorageError;
-    const auto committed =
-        found != nullptr ? mayAcknowledge(*found, acks, result.lastOffset + 1)
-                         : Result<bool>(fail(failed ? ErrorCode::KafkaStorageError : ErrorCode::NotLeaderOrFollower));
-    if (committed && !*committed) {
-      Error unflushed = manager.flushFailure(*found);
-      if (!unflushed) return false;
-      reject(std::move(unflushed));
+    if (found == nullptr) {
+      const bool isOffline = manager.whyMissing(partition) == ErrorCode::KafkaStorageError;
+      reject(Error(isOffline ? ErrorCode::KafkaStorageError : ErrorCode::NotLeaderOrFollower));
+      done(std::move(result));
+      return true;
     }
-    if (!committed) reject(committed.error());
+    const Result<bool> isReady = mayAcknowledge(*found, acks, result.lastOffset + 1);
+    if (!isReady) {
+      reject(isReady.error());
+    } else if (!*isReady) {
+      Error flushError = manager.flushFailure(*found);
+      if (!flushError) return false;
+      reject(std::move(flushError));
+    }
     done(std::move(result));
     return true;
   }
@@ -65,7 +76,8 @@ struct ReplicaManager::DelayedProduce final : DelayedOperation {
   }
   void reject(Error error) {
     result.error = std::move(error);
-    result.baseOffset = result.lastOffset = -1;
+    result.baseOffset = -1;
+    result.lastOffset = -1;
   }
 
   ReplicaManager& manager;
@@ -134,6 +146,7 @@ void ReplicaManager::housekeep() {
 // --- metadata --------------------------------------------------------------------------------------------------------
 
 Status ReplicaManager::open(const PartitionAssignment& assignment, const log::LogConfig& config) {
+  KLAMM_CHECK(find(assignment.partition) == nullptr);
   auto log = logs_.openLog(assignment.partition, assignment.topicId, config, assignment.directory);
   if (!log && log.error().code() == ErrorCode::InconsistentTopicId) {
     options_.log.info("{}: {}", assignment.partition.toString(), log.error().context());
@@ -141,9 +154,10 @@ Status ReplicaManager::open(const PartitionAssignment& assignment, const log::Lo
     log = logs_.openLog(assignment.partition, assignment.topicId, config, assignment.directory);
   }
   if (!log) return fail(log.error());
-  auto& partition = partitions_[assignment.partition] =
-      std::make_unique<Partition>(options_.brokerId, assignment.partition, assignment.topicId, **log);
-  index_.add(*partition);
+  auto created = std::make_unique<Partition>(options_.brokerId, assignment.partition, assignment.topicId, **log);
+  Partition& partition = *created;
+  partitions_[assignment.partition] = std::move(created);
+  index_.add(partition);
   startHousekeeping();
   return {};
 }
@@ -152,7 +166,8 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   const auto& replicas = assignment.replicas;
   if (std::find(replicas.begin(), replicas.end(), options_.brokerId) == replicas.end()) {
     elsewhere_.insert(assignment.partition);
-    const bool wasHosted = offline_.erase(assignment.partition) > 0 || find(assignment.partition) != nullptr;
+    const bool wasHosted = offline_.contains(assignment.partition) || find(assignment.partition) != nullptr;
+    offline_.erase(assignment.partition);
     if (!wasHosted) return {};
     options_.log.info("{} has moved to other brokers: deleting its replica", assignment.partition.toString());
     drop(assignment.partition);
@@ -181,10 +196,12 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
   partition.log().setConfig(config);  // the controller has chosen this ISR with this min.insync.replicas
   if (replication_ != nullptr) replication_->onChanging(partition);
   markChanged(partition);  // also if apply() fails
-  const std::size_t inSync = partition.assignment().isr.size();
+  const std::size_t oldIsrSize = partition.assignment().isr.size();
   KLAMM_TRY(partition.apply(assignment, loop_.now()));
-  if (wasLeader && partition.isLeader() && partition.assignment().isr.size() != inSync)
-    ++(partition.assignment().isr.size() < inSync ? isrShrinks_ : isrExpands_);
+  if (wasLeader && partition.isLeader()) {
+    if (partition.assignment().isr.size() < oldIsrSize) ++isrShrinks_;
+    if (partition.assignment().isr.size() > oldIsrSize) ++isrExpands_;
+  }
   if (replication_ != nullptr && replicas.size() > 1 && (partition.leaderEpoch() != epoch || partition.isLeader()))
     replication_->onLeaderChanged(partition);
   // Completing a reassignment bumps the leader epoch without changing the leader. The new epoch fences waiting fetches,
@@ -277,9 +294,9 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
     done({.error = Error(ErrorCode::UnknownTopicId, where.toString())});
     return true;
   }
-  if (Error unflushed = flushFailure(*partition)) {  // otherwise each retry would store the batch again
-    onWriteFailed(*partition, unflushed);
-    done({.error = std::move(unflushed)});
+  if (Error flushError = flushFailure(*partition)) {  // otherwise each retry would store the batch again
+    onWriteFailed(*partition, flushError);
+    done({.error = std::move(flushError)});
     return true;
   }
   const std::uint64_t before = partition->log().bytesAppended();
@@ -346,30 +363,30 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
     std::int64_t nowMillis;
     log::BatchValidation checked;
   };
-  auto shared = std::make_shared<PendingAppend>(PendingAppend{.partition = partition.topicPartition(),
-                                                              .topicId = partition.topicId(),
-                                                              .batches = batches,
-                                                              .params = params,
-                                                              .done = std::move(done),
-                                                              .config = partition.log().config(),
-                                                              .name = partition.log().name(),
-                                                              .nowMillis = loop_.clock().wallMillis(),
-                                                              .checked = {}});
-  shared->params.parsed = nullptr;
+  auto pending = std::make_shared<PendingAppend>(PendingAppend{.partition = partition.topicPartition(),
+                                                               .topicId = partition.topicId(),
+                                                               .batches = batches,
+                                                               .params = params,
+                                                               .done = std::move(done),
+                                                               .config = partition.log().config(),
+                                                               .name = partition.log().name(),
+                                                               .nowMillis = loop_.clock().wallMillis(),
+                                                               .checked = {}});
+  pending->params.parsed = nullptr;
   Executor& worker = options_.compute != nullptr ? *options_.compute : worker_;
   worker.run(
-      [shared]() -> Status {
-        const log::AppendOptions how{.origin = shared->params.origin, .nowMillis = shared->nowMillis};
-        shared->checked = log::validateForAppend(shared->batches, how, shared->config, shared->name);
+      [pending]() -> Status {
+        const log::AppendOptions options{.origin = pending->params.origin, .nowMillis = pending->nowMillis};
+        pending->checked = log::validateForAppend(pending->batches, options, pending->config, pending->name);
         return {};
       },
-      [this, shared](const Status&) {
-        const Partition* const current = find(shared->partition);
-        if (current != nullptr && current->topicId() != shared->topicId) {  // the topic was recreated
-          shared->done({.error = Error(ErrorCode::UnknownTopicOrPartition, shared->partition.toString())});
+      [this, pending](const Status&) {
+        const Partition* const current = find(pending->partition);
+        if (current != nullptr && current->topicId() != pending->topicId) {  // the topic was recreated
+          pending->done({.error = Error(ErrorCode::UnknownTopicOrPartition, pending->partition.toString())});
           return;
         }
-        append(shared->partition, shared->batches, shared->params, &shared->checked, std::move(shared->done));
+        append(pending->partition, pending->batches, pending->params, &pending->checked, std::move(pending->done));
       });
 }
 
@@ -471,8 +488,8 @@ void ReplicaManager::updateFollowerState(Partition& partition, const FetchParams
   // To join the ISR, a follower must also reach the start of this epoch, because an earlier leader may have committed
   // everything below it.
   const std::int64_t required = std::max(partition.highWatermark(), partition.epochStartOffset());
-  if (partition.inSync().onFetch(fetch, partition.logEndOffset(), required) && replication_ != nullptr)
-    replication_->onProposal(partition);
+  const bool hasProposal = partition.inSync().onFetch(fetch, partition.logEndOffset(), required);
+  if (hasProposal && replication_ != nullptr) replication_->onProposal(partition);
   if (fetch.offset > partition.highWatermark()) wokenByFollowers_.push_back(wanted.partition);
   if (partition.inSync().lowWatermark(partition.logStartOffset()) > start) startMoved_.push_back(wanted.partition);
 }
@@ -482,11 +499,12 @@ bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& curso
   const TimePoint now = loop_.now();
   auto next = partitions_.upper_bound(cursor);
   for (int i = 0; i < kPerStep && next != partitions_.end(); ++i) {
-    const auto& [name, partition] = *next++;
+    const auto& [name, partition] = *next;
+    ++next;
     if (!partition->isLeader()) continue;
     const std::int64_t start = partition->inSync().lowWatermark(partition->logStartOffset());
-    if (partition->inSync().dropLagging(partition->logEndOffset(), now, maxLag) && replication_ != nullptr)
-      replication_->onProposal(*partition);
+    const bool hasProposal = partition->inSync().dropLagging(partition->logEndOffset(), now, maxLag);
+    if (hasProposal && replication_ != nullptr) replication_->onProposal(*partition);
     if (partition->inSync().lowWatermark(partition->logStartOffset()) > start) startMoved_.push_back(name);
     if (partition->highWatermark() < partition->logEndOffset()) wokenByFollowers_.push_back(name);
   }
@@ -501,7 +519,9 @@ void ReplicaManager::wakeAfterFollowers() {
     if (Partition* partition = find(where)) tryCompleteDelayed(*partition);
   for (const TopicPartition& where : std::exchange(wokenByFollowers_, {})) {
     Partition* partition = find(where);
-    if (partition != nullptr && partition->updateHighWatermark()) tryCompleteDelayed(*partition);
+    if (partition == nullptr) continue;
+    const bool hasAdvanced = partition->updateHighWatermark();
+    if (hasAdvanced) tryCompleteDelayed(*partition);
   }
 }
 
@@ -516,9 +536,7 @@ Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std
   if (error != ErrorCode::None && !(error == ErrorCode::NotLeaderOrFollower && acceptsFollower))
     return fail(error, where.toString());
   log::PartitionLog& log = partition->log();
-  const std::int64_t fetchable = !isolation                                    ? log.logEndOffset()
-                                 : *isolation == IsolationLevel::ReadCommitted ? log.lastStableOffset()
-                                                                               : log.highWatermark();
+  const std::int64_t fetchable = lastFetchableOffset(log, isolation);
   // After an election, the high watermark may be below one that clients have seen. Report no end offset until it
   // catches up.
   const bool endUnknown = isolation && log.highWatermark() < partition->epochStartOffset();
@@ -607,15 +625,15 @@ void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done don
     log::FlushJob job;
     FlushScheduler::Done done;
   };
-  auto shared = std::make_shared<PendingFlush>(PendingFlush{where, *std::move(job), std::move(done)});
-  const auto sync = [shared] {
-    shared->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
-    return shared->job.run();
+  auto pending = std::make_shared<PendingFlush>(PendingFlush{where, *std::move(job), std::move(done)});
+  const auto sync = [pending] {
+    pending->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
+    return pending->job.run();
   };
-  worker_.run(sync, lifetime_.guard([this, shared](const Status& outcome) {
-    Partition* current = find(shared->partition);
-    if (outcome && current != nullptr) current->log().flushed(shared->job);
-    finishFlush(shared->partition, outcome, std::move(shared->done));
+  worker_.run(sync, lifetime_.guard([this, pending](const Status& outcome) {
+    Partition* current = find(pending->partition);
+    if (outcome && current != nullptr) current->log().flushed(pending->job);
+    finishFlush(pending->partition, outcome, std::move(pending->done));
   }));
 }
 
@@ -632,7 +650,8 @@ void ReplicaManager::scheduleFlush(const Partition& partition) {
   const auto flushLog = [this, &partition](FlushScheduler::Done done) {
     flush(TopicPartition(partition.topicPartition()), std::move(done));
   };
-  flushSchedulers_.try_emplace(&partition, partition, loop_, flushLog).first->second.update();
+  const auto scheduler = flushSchedulers_.try_emplace(&partition, partition, loop_, flushLog).first;
+  scheduler->second.update();
 }
 
 Error ReplicaManager::flushFailure(const Partition& partition) const {
@@ -650,7 +669,8 @@ void ReplicaManager::saveCheckpoints() {
 // --- delayed operations ----------------------------------------------------------------------------------------------
 
 void ReplicaManager::markChanged(Partition& partition) {
-  partition.setLastChange(++changes_);
+  ++changes_;
+  partition.setLastChange(changes_);
   if (onChange_) onChange_(partition);
 }
 
@@ -661,7 +681,8 @@ void ReplicaManager::tryCompleteDelayed(Partition& partition, std::uint64_t byte
   for (const Purgatory::Key key : appendKeys(partition)) slicer_.run([this, key] { return purgatory_.tryFirst(key); });
   if (waiting.empty()) return;
   slicer_.run([this, waiting = std::move(waiting), next = std::size_t{0}, bytes]() mutable {
-    purgatory_.tryOne(waiting[next++], bytes);
+    purgatory_.tryOne(waiting[next], bytes);
+    ++next;
     return next < waiting.size();
   });
 }
@@ -675,7 +696,8 @@ void ReplicaManager::expireAll(Partition& partition) {
   }
   if (waiting.empty()) return;
   slicer_.run([this, waiting = std::move(waiting), next = std::size_t{0}]() mutable {
-    (void)purgatory_.expireOne(waiting[next++]);
+    (void)purgatory_.expireOne(waiting[next]);
+    ++next;
     return next < waiting.size();
   });
 }
@@ -689,7 +711,8 @@ void ReplicaManager::scheduleExpiration() {
 
 void ReplicaManager::expireDue() {
   const TimePoint now = loop_.now();
-  while (purgatory_.expireNext(now) && loop_.now() < now + TimeSlicer::kSlice) {
+  while (purgatory_.expireNext(now)) {
+    if (loop_.now() >= now + TimeSlicer::kSlice) break;
   }
   scheduleExpiration();  // fires immediately if more are due
 }

@@ -33,7 +33,8 @@ using image::ConfigResourceType;
 void ReplicationThrottle::configure(const image::ClusterImage& image, const config::BrokerConfig& config,
                                     std::int32_t broker) {
   const auto rate = rateOf(image, broker, side_ + ".replication.throttled.rate");
-  if (std::exchange(rate_, rate) != rate) readyAt_ = TimePoint::min();
+  if (rate != rate_) readyAt_ = TimePoint::min();
+  rate_ = rate;
   wholeTopics_.clear();
   partitions_.clear();
   if (!rate_) return;

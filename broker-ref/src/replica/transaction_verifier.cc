@@ -4,10 +4,12 @@
 #include <memory>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 namespace {
 
-using Added = protocol::AddPartitionsToTxnResponse;
+using protocol::AddPartitionsToTxnResponse;
 
 /// Bounds the appends that one response triggers without yielding to the loop.
 constexpr std::size_t kWritesPerVerification = 200;
@@ -47,16 +49,17 @@ void TransactionVerifier::verify(const std::string& transactionalId, const Write
     done(ErrorCode::None, 0);
     return;
   }
+  const std::uint64_t newGuard = nextGuard_++;
   const std::uint64_t guard = partition->log().producers().beginVerification(
       writer.producerId,
-      {.guard = nextGuard_++, .epoch = writer.producerEpoch, .lowestSequence = sequence, .isV2 = writer.isV2});
+      {.guard = newGuard, .epoch = writer.producerEpoch, .lowestSequence = sequence, .isV2 = writer.isV2});
   if (!writer.isV2 && !options_.verifiesV1()) {
     done(ErrorCode::None, guard);
     return;
   }
   std::list<PendingVerification>& queue = waiting_[transactionalId];
   if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerVerification)
-    queue.push_back({writer, {}, loop_.now() + options_.retryFor});
+    queue.push_back({.writer = writer, .writes = {}, .retryUntil = loop_.now() + options_.retryFor});
   queue.back().writes.push_back({where, guard, std::move(done)});
   dispatcher_.post();
 }
@@ -81,6 +84,7 @@ void TransactionVerifier::dispatch() {
 }
 
 void TransactionVerifier::send(std::int32_t coordinator, PendingVerifications verifications) {
+  KLAMM_CHECK(!busy_.contains(coordinator));
   protocol::AddPartitionsToTxnRequest request;
   for (const auto& [id, verification] : verifications) {
     auto& transaction = request.transactions.emplace_back();
@@ -96,18 +100,20 @@ void TransactionVerifier::send(std::int32_t coordinator, PendingVerifications ve
   }
   if (coordinator != options_.brokerId) busy_.insert(coordinator);
   const auto sent = std::make_shared<PendingVerifications>(std::move(verifications));
-  peers_.send(coordinator, std::move(request), [this, coordinator, sent](const Result<Added>& response) {
-    busy_.erase(coordinator);
-    if (response) {
-      for (const auto& result : response->resultsByTransaction)
-        if (auto found = sent->extract(result.transactionalId)) complete(std::move(found.mapped()), result);
-    }
-    for (auto& [id, remaining] : *sent) failAll(remaining, ErrorCode::CoordinatorNotAvailable);
-    if (!waiting_.empty()) dispatcher_.post();
-  });
+  peers_.send(coordinator, std::move(request),
+              [this, coordinator, sent](const Result<AddPartitionsToTxnResponse>& response) {
+                busy_.erase(coordinator);
+                if (response) {
+                  for (const auto& result : response->resultsByTransaction)
+                    if (auto found = sent->extract(result.transactionalId)) complete(std::move(found.mapped()), result);
+                }
+                for (auto& [id, remaining] : *sent) failAll(remaining, ErrorCode::CoordinatorNotAvailable);
+                if (!waiting_.empty()) dispatcher_.post();
+              });
 }
 
-void TransactionVerifier::complete(PendingVerification verification, const Added::AddPartitionsToTxnResult& result) {
+void TransactionVerifier::complete(PendingVerification verification,
+                                   const AddPartitionsToTxnResponse::AddPartitionsToTxnResult& result) {
   std::map<TopicPartition, ErrorCode> errors;
   for (const auto& topic : result.topicResults)
     for (const auto& partition : topic.resultsByPartition)

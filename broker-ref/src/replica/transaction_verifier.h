@@ -18,7 +18,7 @@ namespace klamm::broker {
 /// Without this check, a late write could open a transaction that no coordinator would ever end.
 ///
 ///     verify() -> the transaction is open in this log already -----------------------------------> done
-///             -> create a verification guard -> send AddPartitionsToTxn ------------------------> done(guard)
+///              -> create a verification guard -> send AddPartitionsToTxn ------------------------> done(guard)
 ///
 /// With transaction version 1 the coordinator only verifies the partition. With version 2 it adds it. If a marker ends
 /// the transaction between verify() and the append, the guard becomes invalid and the log rejects the append. Each
@@ -63,8 +63,8 @@ class TransactionVerifier {
     TimePoint notBefore = {};
     Duration backoff = std::chrono::microseconds(250);
   };
-  using PendingVerifications =
-      std::map<std::string, PendingVerification>;  ///< a request names each transactional id once
+  /// A request names each transactional id once.
+  using PendingVerifications = std::map<std::string, PendingVerification>;
 
   void dispatch();
   void send(std::int32_t coordinator, PendingVerifications verifications);

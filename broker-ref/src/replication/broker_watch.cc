@@ -59,8 +59,8 @@ TimePoint BrokerWatch::check(const image::BrokerImage& broker, TimePoint now) {
   const bool wasFenced = std::exchange(watched.isFenced, broker.fenced);
   if (wasFenced) watched.oldAttempt = status.retryAt;
   const bool isMissing = !status.ready && status.retryAt != watched.oldAttempt && isAbsent(status.lastFailure);
-  if (!std::exchange(watched.isMissing, isMissing) || options_.controller.quorum().leaderId() < 0)
-    watched.absentSince = now;
+  const bool wasMissing = std::exchange(watched.isMissing, isMissing);
+  if (!wasMissing || options_.controller.quorum().leaderId() < 0) watched.absentSince = now;
   watched.isGone = isMissing && !broker.fenced && watched.trustsRefusals;
   watched.isUndecided = !isMissing && !broker.fenced && !status.ready;
   if (broker.fenced) {
@@ -76,7 +76,8 @@ TimePoint BrokerWatch::check(const image::BrokerImage& broker, TimePoint now) {
   if (now - watched.absentSince > options_.sessionTimeout) watched.trustsRefusals = false;  // it still sends heartbeats
   if (now < watched.nextAttempt) return watched.nextAttempt;
   options_.peers.network().connect(broker.id, kChannel);
-  return watched.nextAttempt = now + (now < watched.fastRetriesUntil ? kShortDelay : kLongDelay);
+  watched.nextAttempt = now + (now < watched.fastRetriesUntil ? kShortDelay : kLongDelay);
+  return watched.nextAttempt;
 }
 
 }  // namespace klamm::broker

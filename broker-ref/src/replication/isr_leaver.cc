@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "controller/partition_change.h"
 
 namespace klamm::broker {
@@ -39,14 +40,14 @@ bool IsrLeaver::mayHandOver(const Key& key, const PartitionAssignment& assignmen
   if (assignment.isr.size() > 2) return true;
   // An offline log serves no fetches, so the follower cannot prove that it is alive. Fall back to a timeout.
   if (isOffline(key)) return now - first.time >= kForceHandoverAfter;
-  return context_.replicas.find(key.first, key.second)
-      ->inSync()
-      .hasFetchedAfter(std::max<TimePoint>(first.time, now - kRecentFetch));
+  Partition* partition = context_.replicas.find(key.first, key.second);
+  return partition->inSync().hasFetchedAfter(std::max<TimePoint>(first.time, now - kRecentFetch));
 }
 
 /// The controller rejects an entry if the partition has changed in the meantime. The next failed write then triggers a
 /// new request.
 void IsrLeaver::leaveIsrs() {
+  KLAMM_CHECK(!isLeaving_);
   if (leaving_.empty()) return;
   if (context_.brokerEpoch < 0) {
     leaveTimer_.setAfter(kLeaveRetryDelay);

@@ -1,5 +1,7 @@
 #include "replication/isr_proposer.h"
 
+#include "base/check.h"
+
 namespace klamm::broker {
 namespace {
 
@@ -13,6 +15,7 @@ void IsrProposer::add(const Partition& partition) {
 }
 
 void IsrProposer::propose() {
+  KLAMM_CHECK(!isInFlight_);
   if (context_.brokerEpoch < 0) {
     proposalTimer_.setAfter(kProposalRetryDelay);
     return;
@@ -26,7 +29,8 @@ void IsrProposer::propose() {
       continue;
     }
     auto& proposal = addProposal(request, partition->assignment());
-    sent[*key++] = proposal.partitionEpoch;
+    sent[*key] = proposal.partitionEpoch;
+    ++key;
     for (const auto& member : *partition->inSync().proposal())
       proposal.newIsrWithEpochs.push_back({member.broker, member.brokerEpoch});
   }

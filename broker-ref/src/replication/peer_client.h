@@ -54,10 +54,10 @@ class PeerClient {
 
   /// `callback` takes Result<Request::Response>.
   template <class Request, class Callback>
-  void send(std::int32_t node, client::Channel channel, Request request, const client::CallOptions& how,
+  void send(std::int32_t node, client::Channel channel, Request request, const client::CallOptions& options,
             Callback&& callback) {
     network_.submit(node, channel,
-                    client::makeCall<Request>(std::move(request), how, std::forward<Callback>(callback)));
+                    client::makeCall<Request>(std::move(request), options, std::forward<Callback>(callback)));
   }
   [[nodiscard]] client::SocketNetworkClient& network() noexcept { return network_; }
 

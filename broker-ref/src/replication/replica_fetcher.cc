@@ -32,7 +32,7 @@ constexpr int kFailuresUntilWarning = 12;
   for (const std::string& directory : directories) {
     const auto entries = disk.list(directory).value_or(std::vector<log::DirectoryEntry>());  // its topic may be deleted
     const auto last =
-        std::find_if(entries.rbegin(), entries.rend(), [](const auto& one) { return one.name.ends_with(".log"); });
+        std::find_if(entries.rbegin(), entries.rend(), [](const auto& entry) { return entry.name.ends_with(".log"); });
     if (last != entries.rend()) paths.push_back(directory + "/" + last->name);
   }
   return disk.sync(paths);
@@ -56,9 +56,9 @@ void ReplicaFetcher::add(const Partition& partition) {
   timer_.setAt(start);  // postponed again if more partitions are added
 }
 
-Partition* ReplicaFetcher::find(const Key& key, const PartitionFetchState& following) const {
+Partition* ReplicaFetcher::find(const Key& key, const PartitionFetchState& fetchState) const {
   Partition* partition = options_.replicas.find(key.topicId, key.partition);
-  return partition != nullptr && partition->leaderEpoch() == following.leaderEpoch ? partition : nullptr;
+  return partition != nullptr && partition->leaderEpoch() == fetchState.leaderEpoch ? partition : nullptr;
 }
 
 Partition* ReplicaFetcher::findOrDrop(const Key& key) {
@@ -72,7 +72,8 @@ Partition* ReplicaFetcher::findOrDrop(const Key& key) {
 
 Duration ReplicaFetcher::backoff(int& failures) const {
   const Millis longest(options_.config.number("replica.fetch.backoff.ms"));
-  return ExponentialBackoff{kFirstBackoff, std::max(longest, kFirstBackoff)}.after(++failures);
+  ++failures;
+  return ExponentialBackoff{kFirstBackoff, std::max(longest, kFirstBackoff)}.after(failures);
 }
 
 /// Interrupts the long poll. Otherwise, writes to a partition that the poll does not cover would wait until the poll
@@ -97,14 +98,15 @@ bool ReplicaFetcher::addPartitions(RequestDraft& draft) {
   const TimePoint throttledUntil = std::min<TimePoint>(throttle.readyAt(), now + kThrottleCheck);
   for (int i = 0; i < kPartitionsPerStep; ++i) {
     if (draft.visited == draft.keys.size()) return false;
-    const Key key = draft.keys[draft.visited++];
+    const Key key = draft.keys[draft.visited];
+    ++draft.visited;
     Partition* partition = findOrDrop(key);
     if (partition == nullptr) continue;
-    PartitionFetchState& following = partitions_.at(key);
+    PartitionFetchState& fetchState = partitions_.at(key);
     const bool isInSync = partition->isInSync(options_.brokerId);
-    if (isInSync && following.hasMatched) following.mayMissDeletions = false;  // no response may follow its joining
+    if (isInSync && fetchState.hasMatched) fetchState.mayMissDeletions = false;  // no response may follow its joining
     const bool isSlowed = !isInSync && throttle.covers(partition->topicPartition());
-    const TimePoint due = isSlowed ? std::max(following.notBefore, throttledUntil) : following.notBefore;
+    const TimePoint due = isSlowed ? std::max(fetchState.notBefore, throttledUntil) : fetchState.notBefore;
     const bool isListed = due <= now && session_.list(key);
     if (isSlowed || !isListed) session_.mark(key);
     if (!isListed) {
@@ -116,7 +118,7 @@ bool ReplicaFetcher::addPartitions(RequestDraft& draft) {
     if (request.topics.empty() || request.topics.back().topicId != key.topicId)
       request.topics.emplace_back().topicId = key.topicId;
     auto& positions = request.topics.back().partitions;
-    positions.push_back(positionOf(partition->log(), key.partition, following.leaderEpoch));
+    positions.push_back(positionOf(partition->log(), key.partition, fetchState.leaderEpoch));
     positions.back().partitionMaxBytes = isSlowed ? std::min(maxBytes, draft.burstBytes) : maxBytes;
     if (isSlowed) draft.burstBytes -= positions.back().partitionMaxBytes;
     if (hasConsumers) positions.back().highWatermark = partition->highWatermark();
@@ -134,9 +136,10 @@ void ReplicaFetcher::fetch() {
   nextDue_ = TimePoint::max();
   if (session_.isFull() || options_.loop.now() >= reviewAt_) {
     reviewAt_ = options_.loop.now() + FetchSessions::kRereadInterval;
-    for (const auto& [key, following] : partitions_) session_.mark(key);
+    for (const auto& [key, fetchState] : partitions_) session_.mark(key);
   }
-  RequestDraft draft{session_.takeChanged(firstServed_), options_.replicas.followerThrottle().burstBytes()};
+  RequestDraft draft{.keys = session_.takeChanged(firstServed_),
+                     .burstBytes = options_.replicas.followerThrottle().burstBytes()};
   options_.slicer.run(lifetime_.guard([this, draft = std::move(draft)]() mutable {
     if (addPartitions(draft)) return true;
     finish(draft);
@@ -177,6 +180,8 @@ void ReplicaFetcher::resetSession() {
 }
 
 void ReplicaFetcher::send(protocol::FetchRequest request) {
+  // A fetch offset confirms the records below it, so the syncs must come first.
+  KLAMM_CHECK(truncatedDirectories_.empty() && unflushed_.empty());
   const config::BrokerConfig& config = options_.config;
   const bool polls = std::exchange(mayPoll_, true);
   const Millis wait = std::min(Millis(config.number("replica.fetch.wait.max.ms")),
@@ -224,37 +229,39 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   const auto found = partitions_.find(key);
   if (found == partitions_.end() || !session_.contains(key)) return;
   session_.mark(key);
-  PartitionFetchState& following = found->second;
-  Partition* partition = find(key, following);
+  PartitionFetchState& fetchState = found->second;
+  Partition* partition = find(key, fetchState);
   if (partition == nullptr) return;
   KLAMM_CHECK(!partition->isLeader());  // following may truncate, which lowers the high watermark
   const std::int64_t committed = partition->highWatermark();
   const std::int64_t start = partition->logStartOffset();
-  if (partition->isInSync(options_.brokerId) || isBlank(partition->log())) following.mayMissDeletions = false;
-  const auto followed = follow(partition->log(), following.leaderEpoch, following.hasMatched, fetched,
-                               options_.loop.clock().wallMillis(), following.mayMissDeletions);
-  if (!followed || *followed != FollowResult::Appended) session_.remove(key);
-  if (!followed) {
-    if (following.failures == kFailuresUntilWarning)
-      options_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_,
-                        followed.error().message());
-    following.notBefore = nextRound(options_.loop.now() + backoff(following.failures), partitions_.size());
-    if (fetched.errorCode == ErrorCode::None) options_.replicas.onWriteFailed(*partition, followed.error());
+  if (partition->isInSync(options_.brokerId) || isBlank(partition->log())) fetchState.mayMissDeletions = false;
+  const auto result = follow(partition->log(), fetchState.leaderEpoch, fetchState.hasMatched, fetched,
+                             options_.loop.clock().wallMillis(), fetchState.mayMissDeletions);
+  if (!result || *result != FollowResult::Appended) session_.remove(key);
+  if (!result) {
+    if (fetchState.failures == kFailuresUntilWarning)
+      options_.log.warn("{}: cannot follow broker {}: {}", partition->log().name(), leader_, result.error().message());
+    fetchState.notBefore = nextRound(options_.loop.now() + backoff(fetchState.failures), partitions_.size());
+    if (fetched.errorCode == ErrorCode::None) options_.replicas.onWriteFailed(*partition, result.error());
     return;
   }
-  following.failures = 0;
-  following.hasMatched = *followed == FollowResult::Appended;
+  fetchState.failures = 0;
+  fetchState.hasMatched = *result == FollowResult::Appended;
   const std::uint64_t bytes = fetched.records ? fetched.records->size() : 0;
-  if (bytes > 0 && !std::exchange(isServed_, true)) firstServed_ = key;
+  if (bytes > 0 && !isServed_) {
+    isServed_ = true;
+    firstServed_ = key;
+  }
   ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   if (throttle.covers(partition->topicPartition())) throttle.record(bytes, options_.loop.now());
-  if (*followed != FollowResult::Appended) truncatedDirectories_.push_back(partition->log().directory());
-  if (*followed == FollowResult::Truncated) logTruncation(partition->log(), committed);
-  if (*followed == FollowResult::Emptied)
+  if (*result != FollowResult::Appended) truncatedDirectories_.push_back(partition->log().directory());
+  if (*result == FollowResult::Truncated) logTruncation(partition->log(), committed);
+  if (*result == FollowResult::Emptied)
     options_.log.info("{}: copying it again, because broker {} may have removed tombstones or markers that it lacks",
                       partition->log().name(), leader_);
   const bool hasMoved = partition->highWatermark() != committed || partition->logStartOffset() != start;
-  if (bytes > 0 || hasMoved || !following.hasMatched) options_.replicas.onFollowed(*partition, bytes);
+  if (bytes > 0 || hasMoved || !fetchState.hasMatched) options_.replicas.onFollowed(*partition, bytes);
 }
 
 void ReplicaFetcher::logTruncation(const log::PartitionLog& log, std::int64_t committed) {
@@ -269,11 +276,14 @@ void ReplicaFetcher::flushLogs() {
   for (const auto& [key, partition] : std::exchange(unflushed_, {})) {
     options_.replicas.flush(partition, lifetime_.guard([this, key = key, pending](const Status& flushed) {
       const auto found = partitions_.find(key);
-      if (const Partition* failed = flushed || found == partitions_.end() ? nullptr : find(key, found->second)) {
+      const Partition* failed = nullptr;
+      if (!flushed && found != partitions_.end()) failed = find(key, found->second);
+      if (failed != nullptr) {
         found->second.notBefore = options_.loop.now() + backoff(found->second.failures);
         options_.replicas.onWriteFailed(*failed, flushed.error());
       }
-      if (--*pending == 0) fetch();
+      --*pending;
+      if (*pending == 0) fetch();
     }));
   }
 }

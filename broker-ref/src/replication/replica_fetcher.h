@@ -80,7 +80,7 @@ class ReplicaFetcher {
     return {partition.topicId(), partition.topicPartition().partition};
   }
   /// Returns null if the replica is no longer a follower in this epoch.
-  [[nodiscard]] Partition* find(const Key& key, const PartitionFetchState& following) const;
+  [[nodiscard]] Partition* find(const Key& key, const PartitionFetchState& fetchState) const;
   void wake();
   void fetch();
   /// Adds the next few partitions that are due. Returns false once all have been visited.

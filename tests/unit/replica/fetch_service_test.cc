@@ -27,11 +27,12 @@ class IdlePartitions : public ReplicaManagerTest {
   }
   void assign(std::int32_t index, std::vector<std::int32_t> isr, std::int32_t leaderEpoch = 0) {
     const TopicPartition name{"orders", index};
+    ++partitionEpoch_;
     ASSERT_TRUE(manager_->apply({.partition = name,
                                  .topicId = TestTopics::idOf(1),
                                  .leader = 1,
                                  .leaderEpoch = leaderEpoch,
-                                 .partitionEpoch = ++partitionEpoch_,
+                                 .partitionEpoch = partitionEpoch_,
                                  .replicas = {1, 2},
                                  .isr = isr},
                                 {}));
@@ -44,7 +45,8 @@ class IdlePartitions : public ReplicaManagerTest {
     protocol::FetchRequest request;
     request.sessionId = sessionId_;
     request.sessionEpoch = sessionEpoch_++;
-    request.topics.emplace_back().topicId = request.forgottenTopicsData.emplace_back().topicId = TestTopics::idOf(1);
+    request.topics.emplace_back().topicId = TestTopics::idOf(1);
+    request.forgottenTopicsData.emplace_back().topicId = TestTopics::idOf(1);
     request.forgottenTopicsData[0].partitions = std::move(forgotten);
     for (const auto& [index, offset] : listed) {
       auto& position = request.topics[0].partitions.emplace_back();
@@ -56,7 +58,10 @@ class IdlePartitions : public ReplicaManagerTest {
     }
     examined_ = 0;
     response_.reset();
-    const auto mayRead = [this](std::string_view) { return ++examined_ > 0; };
+    const auto mayRead = [this](std::string_view) {
+      ++examined_;
+      return true;
+    };
     service_.fetch({.request = request,
                     .version = 17,
                     .params = params_,
@@ -78,7 +83,7 @@ class IdlePartitions : public ReplicaManagerTest {
   std::vector<std::int32_t> returned() {
     loop_.runPosted();
     std::vector<std::int32_t> indexes;
-    for (const FetchedPartition& one : response_.value()) indexes.push_back(one.wanted.partition.partition);
+    for (const FetchedPartition& fetched : response_.value()) indexes.push_back(fetched.wanted.partition.partition);
     return indexes;
   }
   bool proposesIsr(std::int32_t index) {

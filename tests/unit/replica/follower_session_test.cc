@@ -13,8 +13,8 @@ class FollowerSessionTest : public testing::Test {
   std::string next(const std::vector<std::int32_t>& marked, const std::function<void()>& beforeSending = [] {}) {
     for (const std::int32_t partition : marked) session_.mark(key(partition));
     std::string text;
-    for (const auto& one : session_.takeChanged(key(0)))
-      if (session_.list(one)) text += fmt::format(" +{}", one.partition);
+    for (const auto& changed : session_.takeChanged(key(0)))
+      if (session_.list(changed)) text += fmt::format(" +{}", changed.partition);
     beforeSending();
     protocol::FetchRequest request;
     session_.fill(request);

@@ -10,7 +10,8 @@ class FollowerAtLogStart : public testing::Test {
  protected:
   FollowerAtLogStart() {
     EXPECT_FALSE(log_.append(log::test::idempotent(7, 0, 0, 3)).error);
-    response_.logStartOffset = response_.highWatermark = 3;
+    response_.logStartOffset = 3;
+    response_.highWatermark = 3;
   }
   FollowResult apply(std::int32_t leaderEpoch, bool hasMatched) {
     return follow(*log_.log, leaderEpoch, hasMatched, response_, 0).value();
@@ -146,9 +147,11 @@ TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
 }
 
 TEST_F(FollowerAtLogStart, KeepsItsOffsetsInOrderWhateverTheLeaderReports) {
-  response_.logStartOffset = response_.highWatermark = INT64_MAX;
+  response_.logStartOffset = INT64_MAX;
+  response_.highWatermark = INT64_MAX;
   ASSERT_EQ(apply(0, true), FollowResult::Appended);
-  response_.logStartOffset = response_.highWatermark = INT64_MIN;
+  response_.logStartOffset = INT64_MIN;
+  response_.highWatermark = INT64_MIN;
   ASSERT_EQ(apply(0, true), FollowResult::Appended);
   EXPECT_EQ(log_->logStartOffset(), 3);
   EXPECT_EQ(log_->highWatermark(), 3);

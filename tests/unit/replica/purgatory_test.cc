@@ -12,8 +12,8 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 
 /// Records its events in a shared list. Threading: one thread.
-struct Waiter final : DelayedOperation {
-  Waiter(std::vector<std::string>& notes, std::string label, bool& readyFlag)
+struct FakeOperation final : DelayedOperation {
+  FakeOperation(std::vector<std::string>& notes, std::string label, bool& readyFlag)
       : events(notes), name(std::move(label)), ready(readyFlag) {}
   bool tryComplete() override {
     if (onTry) onTry();
@@ -30,10 +30,10 @@ struct Waiter final : DelayedOperation {
 
 class PurgatoryTest : public testing::Test {
  protected:
-  Waiter* add(const std::string& name, bool& ready, std::vector<Purgatory::Key> keys, int deadlineMs,
-              std::int64_t rank = 0) {
-    auto waiter = std::make_unique<Waiter>(events_, name, ready);
-    Waiter* raw = waiter.get();
+  FakeOperation* add(const std::string& name, bool& ready, std::vector<Purgatory::Key> keys, int deadlineMs,
+                     std::int64_t rank = 0) {
+    auto waiter = std::make_unique<FakeOperation>(events_, name, ready);
+    FakeOperation* raw = waiter.get();
     purgatory_.add(purgatory_.newId(), std::move(waiter), std::move(keys), TimePoint(Millis(deadlineMs)), rank);
     return raw;
   }
@@ -77,7 +77,7 @@ TEST_F(PurgatoryTest, AnOperationThatIsNotReadyKeepsWaiting) {
 TEST_F(PurgatoryTest, TriesRankedOperationsOnlyUntilOneIsNotReady) {
   add("last", yes_, {&one_}, 100, 30);
   add("not ready", no_, {&one_}, 100, 20);
-  Waiter* first = add("first", yes_, {&one_}, 100, 10);
+  FakeOperation* first = add("first", yes_, {&one_}, 100, 10);
   add("second", yes_, {&one_}, 100, 10);
   first->onTry = [&] {
     EXPECT_FALSE(purgatory_.tryFirst(&one_)) << "a nested call should leave the rest to its caller";
@@ -101,10 +101,11 @@ TEST_F(PurgatoryTest, ExpiresOperationsAtTheirDeadline) {
 
 TEST_F(PurgatoryTest, AWakeUpDuringTryCompleteIsNotLost) {
   bool ready = false;
-  Waiter* waiter = add("a", ready, {&one_}, 100);
+  FakeOperation* waiter = add("a", ready, {&one_}, 100);
   int tries = 0;
   waiter->onTry = [&] {
-    if (++tries > 1) return;
+    ++tries;
+    if (tries > 1) return;
     // The first attempt fails, and the awaited event arrives while that attempt is still running.
     ready = false;
     wake(&one_);
@@ -114,7 +115,7 @@ TEST_F(PurgatoryTest, AWakeUpDuringTryCompleteIsNotLost) {
 }
 
 TEST_F(PurgatoryTest, TryCompleteMayAddAndWakeOtherOperations) {
-  Waiter* first = add("first", yes_, {&one_}, 100);
+  FakeOperation* first = add("first", yes_, {&one_}, 100);
   first->onTry = [&] {
     add("second", yes_, {&two_}, 100);
     wake(&two_);

@@ -22,7 +22,7 @@ using testing::ElementsAre;
 inline const TopicPartition kOrders{"orders", 0};
 
 /// Records the high watermarks. Threading: one thread.
-struct Watcher final : PartitionListener {
+struct RecordingListener final : PartitionListener {
   void onHighWatermarkUpdated(const TopicPartition&, std::int64_t offset) override { seen.push_back(offset); }
   void onResigned(const TopicPartition&) override { resigned = true; }
   std::vector<std::int64_t> seen;

@@ -103,7 +103,8 @@ TEST_F(ReplicaManagerTest, AFollowerThatDivergesAtTheLeadersLogStartKeepsNothing
   lead({1, 2}, {2}, 1, 1, 2);
   protocol::FetchResponse::PartitionData response;
   response.divergingEpoch.epoch = 0;
-  response.divergingEpoch.endOffset = response.logStartOffset = 3;
+  response.divergingEpoch.endOffset = 3;
+  response.logStartOffset = 3;
   log::PartitionLog& log = manager_->find(kOrders)->log();
   ASSERT_TRUE(follow(log, 1, false, response, 0));
   EXPECT_EQ(log.logStartOffset(), 3);
@@ -221,7 +222,7 @@ TEST_F(ReplicaManagerTest, RejectsInvalidAcksUnknownPartitionsAndAppendsToAFollo
 
 TEST_F(ReplicaManagerTest, LosingLeadershipFailsWaitingRequests) {
   lead({1, 2}, {1, 2});
-  const auto watcher = std::make_shared<Watcher>();
+  const auto watcher = std::make_shared<RecordingListener>();
   manager_->find(kOrders)->addListener(watcher);
   append(batchOf({}));
   fetch({.maxWait = Millis(1000)}, 0);
@@ -385,7 +386,7 @@ TEST_F(ReplicaManagerTest, OnlyTheFirstPartitionWithRecordsMayExceedTheByteLimit
     for (int i = 0; i < 4; ++i) wanted.push_back({.partition = {"orders", i}, .maxBytes = partitionMaxBytes});
     std::vector<std::int32_t> result;
     manager_->fetch({.maxWait = Millis(0), .maxBytes = maxBytes}, wanted, [&](std::vector<FetchedPartition> found) {
-      for (const auto& one : found) result.push_back(static_cast<std::int32_t>(one.records.size()));
+      for (const auto& fetched : found) result.push_back(static_cast<std::int32_t>(fetched.records.size()));
     });
     return result;
   };
@@ -474,7 +475,7 @@ TEST_F(ReplicaManagerTest, ListsOffsetsForRealAndSentinelTimestamps) {
 
 TEST_F(ReplicaManagerTest, ListenersAreNotifiedOfEveryCommit) {
   lead();
-  const auto watcher = std::make_shared<Watcher>();
+  const auto watcher = std::make_shared<RecordingListener>();
   manager_->find(kOrders)->addListener(watcher);
   append(batchOf({.records = 2}));
   append(batchOf({.records = 3}));

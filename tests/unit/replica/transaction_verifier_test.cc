@@ -60,7 +60,7 @@ class TransactionGateTest : public ReplicaManagerTest {
 /// A lookup hashes the transactional id, which may be long.
 TEST_F(TransactionGateTest, LooksUpTheCoordinatorOnceForEachRequestHoweverManyWritesWait) {
   constexpr std::size_t kWrites = 10'000;
-  for (std::size_t i = 0; i < kWrites; ++i) admit("id", 7);
+  for (std::size_t i = 0; i < kWrites; ++i) verify("id", 7);
   loop_.runPosted();
   int requests = 0;
   for (; !coordinator_.requests.empty(); ++requests) respond(ErrorCode::TransactionAbortable);
@@ -69,10 +69,10 @@ TEST_F(TransactionGateTest, LooksUpTheCoordinatorOnceForEachRequestHoweverManyWr
 }
 
 TEST_F(TransactionGateTest, ARetryDelaysOnlyItsOwnTransaction) {
-  admit("ending", 7);
+  verify("ending", 7);
   loop_.runPosted();
-  admit("ending", 7, 1);
-  admit("other", 8);
+  verify("ending", 7, 1);
+  verify("other", 8);
   respond(ErrorCode::ConcurrentTransactions);
   ASSERT_EQ(coordinator_.requests.size(), 1U);
   EXPECT_EQ(coordinator_.requests[0].first.transactions.back().transactionalId, "other");
