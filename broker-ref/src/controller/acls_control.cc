@@ -89,13 +89,16 @@ bool AclCreation::step() {
   if (results.size() == request_.creations.size()) return false;
   const Request::AclCreation& creation = request_.creations[results.size()];
   const auto acl = image::Acl::from(creation, creation.resourcePatternType);
-  if (hasFilterValues(acl))
-    return rejectAll({ErrorCode::UnknownServerError, "ANY and MATCH are valid only in a filter, not in an ACL."});
+  if (hasFilterValues(acl)) {
+    rejectAll({ErrorCode::UnknownServerError, "ANY and MATCH are valid only in a filter, not in an ACL."});
+    return false;
+  }
   const Status status = create(acl);
-  setError(results.emplace_back(), status ? Error() : status.error());
+  auto& result = results.emplace_back();
+  setError(result, status ? Error() : status.error());
   if (created_.size() <= kMaxAclsPerRequest) return true;
-  return rejectAll(
-      {ErrorCode::PolicyViolation, fmt::format("One request may create at most {} ACLs.", kMaxAclsPerRequest)});
+  rejectAll({ErrorCode::PolicyViolation, fmt::format("One request may create at most {} ACLs.", kMaxAclsPerRequest)});
+  return false;
 }
 
 Status AclCreation::create(const image::Acl& acl) {
@@ -106,9 +109,8 @@ Status AclCreation::create(const image::Acl& acl) {
   return {};
 }
 
-bool AclCreation::rejectAll(const Error& error) {
+void AclCreation::rejectAll(const Error& error) {
   rejectEntries(outcome.records, outcome.response.results, request_.creations.size(), error);
-  return false;
 }
 
 bool AclDeletion::step() {

@@ -24,7 +24,7 @@ class AclCreation {
 
  private:
   [[nodiscard]] Status create(const image::Acl& acl);
-  [[nodiscard]] bool rejectAll(const Error& error);
+  void rejectAll(const Error& error);
 
   const ControlContext& context_;
   const Request& request_;

@@ -76,7 +76,7 @@ Result<RecordList> leadershipRecords(const image::ClusterImage& image, const Bro
                                      const std::vector<Uuid>& missing) {
   const std::int32_t broker = registration.id;
   RecordList records;
-  DirectoryAssigner assignment(image, registration, missing);
+  DirectoryAssigner assigner(image, registration, missing);
   for (const auto& topic : image.topics()) {
     for (std::size_t p = 0; p < topic->partitions.size(); ++p) {
       const image::PartitionImage& partition = topic->partitions[p];
@@ -93,9 +93,9 @@ Result<RecordList> leadershipRecords(const image::ClusterImage& image, const Bro
       directories.resize(partition.replicas.size());
       Uuid& directory = directories[static_cast<std::size_t>(replica - partition.replicas.begin())];
       const Uuid assigned = partition.directoryOf(broker);
-      if (const Uuid now = assignment.directoryOf({topic->name, change.partitionId}, topic->id, assigned);
-          now != assigned) {
-        directory = now;
+      if (const Uuid actual = assigner.directoryOf({topic->name, change.partitionId}, topic->id, assigned);
+          actual != assigned) {
+        directory = actual;
         change.directories = std::move(directories);
       }
       KLAMM_TRY(records.add(change, 2));

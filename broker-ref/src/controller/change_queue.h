@@ -45,7 +45,10 @@ class ChangeQueue {
     queue_.push_back(
         makeDerived<Work, ChangeWork<Change>>(*this, std::move(request), std::move(done), std::move(quota)));
     if (queue_.size() > 1) return;  // it runs after the earlier requests
-    if (slicer_ != nullptr) return slicer_->run([this] { return step(); });
+    if (slicer_ != nullptr) {
+      slicer_->run([this] { return step(); });
+      return;
+    }
     while (step()) {
     }
   }
@@ -161,20 +164,28 @@ class ChangeQueue::ChangeWork final : public Work {
   void finish(const Error& error) {
     if (error && error.code() != ErrorCode::NotController)  // the client retries that one on the new leader
       context_->log.error("cannot change the metadata: {}", error.message());
-    if (error || !waitsForCommit()) return respond(error.code());
+    if (error || !waitsForCommit()) {
+      respond(error.code());
+      return;
+    }
     const TimePoint deadline = queue_.context_().now + Millis(std::max(timeoutOf(request_), 0));
     queue_.images_.await(takeResponder(), deadline);
   }
 
   /// The callback may close the queue, which destroys this object.
-  void respond(ErrorCode error) { takeResponder()(error); }
+  void respond(ErrorCode error) {
+    const ImagePipeline::Respond responder = takeResponder();
+    responder(error);
+  }
 
   [[nodiscard]] ImagePipeline::Respond takeResponder() {
     // std::function must be copyable, so share the move-only callback.
-    return [held = std::make_shared<std::pair<Response, Done<Response>>>(std::move(change_->outcome.response),
-                                                                         std::move(done_))](ErrorCode error) {
-      if (error != ErrorCode::None) failResponse(held->first, error);
-      held->second(std::move(held->first));
+    auto held =
+        std::make_shared<std::pair<Response, Done<Response>>>(std::move(change_->outcome.response), std::move(done_));
+    return [held = std::move(held)](ErrorCode error) {
+      auto& [response, done] = *held;
+      if (error != ErrorCode::None) failResponse(response, error);
+      done(std::move(response));
     };
   }
 

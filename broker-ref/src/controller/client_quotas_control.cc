@@ -23,11 +23,11 @@ struct QuotaKey {
 };
 
 constexpr QuotaKey kQuotaKeys[] = {
-    {image::kProducerByteRate, false, "a LONG", 0x1p63},
-    {image::kConsumerByteRate, false, "a LONG", 0x1p63},
-    {image::kRequestPercentage},
-    {image::kControllerMutationRate},
-    {image::kConnectionCreationRate, true, "an INT", INT32_MAX},
+    {.name = image::kProducerByteRate, .isForIp = false, .integerType = "a LONG", .max = 0x1p63},
+    {.name = image::kConsumerByteRate, .isForIp = false, .integerType = "a LONG", .max = 0x1p63},
+    {.name = image::kRequestPercentage},
+    {.name = image::kControllerMutationRate},
+    {.name = image::kConnectionCreationRate, .isForIp = true, .integerType = "an INT", .max = INT32_MAX},
 };
 
 [[nodiscard]] tl::unexpected<Error> invalidQuota(std::string message) {
@@ -61,8 +61,9 @@ constexpr QuotaKey kQuotaKeys[] = {
 }
 
 [[nodiscard]] Status checkQuotaValue(const std::string& key, double value, bool isForIp) {
-  const auto* known = std::find_if(std::begin(kQuotaKeys), std::end(kQuotaKeys),
-                                   [&](const QuotaKey& one) { return one.name == key && one.isForIp == isForIp; });
+  const auto* known = std::find_if(std::begin(kQuotaKeys), std::end(kQuotaKeys), [&](const QuotaKey& quota) {
+    return quota.name == key && quota.isForIp == isForIp;
+  });
   if (known == std::end(kQuotaKeys)) return invalidQuota("Invalid configuration key " + shortened(key));
   if (!std::isfinite(value)) return invalidQuota(fmt::format("Quota {} must be a finite number", key));
   if (value <= 0) return invalidQuota(fmt::format("Quota {} must be greater than 0", key));
@@ -117,7 +118,9 @@ void warnAboutIgnoredQuotas(const Log& log, const image::ClusterImage& image) {
 }
 
 bool ClientQuotaChange::step() {
-  if (next_ < request_.entries.size()) alter(request_.entries[next_++]);
+  if (next_ == request_.entries.size()) return false;
+  alter(request_.entries[next_]);
+  ++next_;
   return next_ < request_.entries.size();
 }
 
@@ -130,9 +133,10 @@ void ClientQuotaChange::alter(const Request::EntryData& entry) {
     setError(results[place], duplicateEntity(entity).value());
     return;
   }
-  image::addQuotaEntity(entity, results.emplace_back().entity);
+  auto& result = results.emplace_back();
+  image::addQuotaEntity(entity, result.entity);
   auto records = quotaRecords(context_.image, entity, entry);
-  setError(results.back(), records ? Error() : records.error());
+  setError(result, records ? Error() : records.error());
   if (records && !request_.validateOnly) outcome.records.add(*std::move(records));
 }
 

@@ -168,9 +168,15 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
   const auto found = own.find(name);
   auto inherited = (ofTopic ? view.topicConfig(*row, {}) : view.brokerConfig(name)).synonyms;
   // Neither the cluster's default nor another broker inherits from this node's own setting.
-  if (!ofTopic) std::erase_if(inherited, [](const auto& one) { return one.source == ConfigSource::DynamicBroker; });
-  const std::string before = found != own.end() ? found->second : inherited.empty() ? "" : inherited.front().value;
-  return (op == AlterOp::Append ? appended : subtracted)(splitList(before), splitList(value));
+  if (!ofTopic)
+    std::erase_if(inherited, [](const auto& synonym) { return synonym.source == ConfigSource::DynamicBroker; });
+  std::string before;
+  if (found != own.end())
+    before = found->second;
+  else if (!inherited.empty())
+    before = inherited.front().value;
+  if (op == AlterOp::Append) return appended(splitList(before), splitList(value));
+  return subtracted(splitList(before), splitList(value));
 }
 
 /// Returns the resource's settings after the request. AlterConfigs replaces them all. Only Delete unsets a key: an
@@ -290,7 +296,7 @@ template <class Resource>
 Status checkWithFile(const image::ClusterImage& image, const config::BrokerConfig& file, std::int32_t nodeId,
                      const Resource& requested) {
   const image::ConfigResource resource{image::ConfigResourceType::Broker, requested.resourceName};
-  const auto mistakeWith = [&](const image::ConfigMap& proposed) {
+  const auto errorWith = [&](const image::ConfigMap& proposed) {
     config::BrokerConfig::Entries entries(file.entries().begin(), file.entries().end());
     for (const image::ConfigResource& level :
          {image::ConfigResource{resource.type, ""}, {resource.type, std::to_string(nodeId)}})
@@ -302,10 +308,10 @@ Status checkWithFile(const image::ClusterImage& image, const config::BrokerConfi
     return valid ? std::string() : std::string(valid.error().context());
   };
   const auto after = applyChanges(ConfigView(file, image, nodeId), resource, image.configs(resource), requested);
-  const std::string mistake = after ? mistakeWith(*after) : "";
+  const std::string error = after ? errorWith(*after) : "";
   // Mistakes that were there before must not block other changes, and can be repaired one at a time.
-  if (mistake.empty() || !mistakeWith(image.configs(resource)).empty()) return {};
-  return fail(ErrorCode::InvalidRequest, hideExpanded(file.entries(), mistake));
+  if (error.empty() || !errorWith(image.configs(resource)).empty()) return {};
+  return fail(ErrorCode::InvalidRequest, hideExpanded(file.entries(), error));
 }
 template Status checkWithFile(const image::ClusterImage&, const config::BrokerConfig&, std::int32_t,
                               const IncrementalResource&);
@@ -379,18 +385,19 @@ Status checkStoredSecurity(const image::ClusterImage& image, const config::Broke
 template <class Request>
 bool ConfigChange<Request>::step() {
   if (next_ == request_.resources.size()) return false;
-  const auto& requested = request_.resources[next_++];
-  int& named = occurrences_[{requested.resourceType, requested.resourceName}];
+  const auto& requested = request_.resources[next_];
+  ++next_;
+  int& occurrences = occurrences_[{requested.resourceType, requested.resourceName}];
   if (!counted_) {
-    ++named;
+    ++occurrences;
     if (next_ < request_.resources.size()) return true;
     counted_ = true;
     next_ = 0;
     return true;
   }
   RecordList records;
-  const Status status = named > 1 ? fail(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
-                                  : alter(context_, requested, request_.validateOnly, records);
+  const Status status = occurrences > 1 ? fail(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
+                                        : alter(context_, requested, request_.validateOnly, records);
   auto& result = outcome.response.responses.emplace_back();
   result.resourceType = requested.resourceType;
   result.resourceName = requested.resourceName;

@@ -64,7 +64,10 @@ Status ImagePipeline::append(const RecordList& records) {
                                     first + static_cast<std::ptrdiff_t>(std::min(kRecordsPerBatch, all.size() - at)));
     image::ImageBuilder builder(working_);
     std::int64_t offset = metadata_.end().offset;
-    for (const Buffer& value : batch) KLAMM_TRY(builder.replay(value, offset++));
+    for (const Buffer& value : batch) {
+      KLAMM_TRY(builder.replay(value, offset));
+      ++offset;
+    }
     KLAMM_TRY(append(batch, builder));
   }
   return {};
@@ -99,6 +102,7 @@ void ImagePipeline::publishNext() {
   while (!isPublishing_ && !pending_.empty() && pending_.front().end <= highWatermark_) {
     isPublishing_ = true;
     PendingImage& next = pending_.front();
+    KLAMM_CHECK(next.end >= publishedEnd_);
     const bool hasChanged = next.image != committed_;
     committed_ = next.image;
     publishedEnd_ = next.end;

@@ -87,9 +87,9 @@ bool PartitionChange::isReassignmentComplete() const {
   if (!isReassigning(next_) || !without(next_.addingReplicas, next_.isr).empty()) return false;
   const std::vector<std::int32_t> remaining = without(next_.isr, next_.removingReplicas);
   const std::size_t targetSize = next_.replicas.size() - next_.removingReplicas.size();
-  return firstAvailable(remaining) != kNoLeader &&
-         remaining.size() >=
-             std::min(targetSize, std::max(rules_.minInSync, next_.isr.size() - next_.addingReplicas.size()));
+  const std::size_t oldInSync = next_.isr.size() - next_.addingReplicas.size();
+  const std::size_t required = std::min(targetSize, std::max(rules_.minInSync, oldInSync));
+  return firstAvailable(remaining) != kNoLeader && remaining.size() >= required;
 }
 
 void PartitionChange::endReassignment(const std::vector<std::int32_t>& dropped) {
@@ -133,7 +133,8 @@ void PartitionChange::elect() {
   if (next_.leader == kNoLeader && rules_.allowsUnclean) next_.leader = firstAvailable(next_.replicas);
   if (next_.leader == kNoLeader) return;
   next_.isr = {next_.leader};
-  if (std::erase(elr, next_.leader) == 0) elr.clear();  // after an unclean election the leader's log is authoritative
+  const bool wasEligible = std::erase(elr, next_.leader) > 0;
+  if (!wasEligible) elr.clear();  // after an unclean election the leader's log is authoritative
 }
 
 /// A replica whose disk is gone is copied to another disk, once there is a leader to copy from. The empty copy

@@ -111,8 +111,8 @@ void QuorumController::leaderChanged() {
 /// Among several voters, another process with this node's id may be a copy that still runs; BrokerWatch finds out. A
 /// process without an advertised host started as the only node.
 bool QuorumController::hasExited(const image::BrokerImage& own) const {
-  const bool wasAlone =
-      std::any_of(own.endpoints.begin(), own.endpoints.end(), [](const auto& one) { return one.host.empty(); });
+  const bool wasAlone = std::any_of(own.endpoints.begin(), own.endpoints.end(),
+                                    [](const auto& endpoint) { return endpoint.host.empty(); });
   return own.incarnation != incarnation_ && (raft_.core().isSoleVoter() || wasAlone);
 }
 

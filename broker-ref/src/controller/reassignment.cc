@@ -22,7 +22,9 @@ bool Reassignment::step() {
         setError(result, changed ? Error() : changed.error());
       });
   if (hasMore) return true;
-  if (!changes_.empty()) outcome.records.add(std::move(changes_.extract(changes_.begin()).mapped()));
+  if (changes_.empty()) return false;
+  auto first = changes_.extract(changes_.begin());
+  outcome.records.add(std::move(first.mapped()));
   return !changes_.empty();
 }
 
@@ -69,14 +71,17 @@ bool ReassignmentListing::step() {
         [this](const auto& topic, std::int32_t index) { add(context_.image.topic(topic.name), index); });
   }
   if (nextTopic_ == context_.image.topics().size()) return false;
-  const image::TopicImage& topic = *context_.image.topics()[nextTopic_++];
+  const image::TopicImage& topic = *context_.image.topics()[nextTopic_];
+  ++nextTopic_;
   for (std::int32_t index = 0; std::cmp_less(index, topic.partitions.size()); ++index) add(&topic, index);
   return true;
 }
 
 void ReassignmentListing::add(const image::TopicImage* topic, std::int32_t index) {
   const image::PartitionImage* partition = partitionOf(topic, index);
-  if (partition == nullptr || !isReassigning(*partition) || !listed_.emplace(topic->id, index).second) return;
+  if (partition == nullptr || !isReassigning(*partition)) return;
+  const bool isNew = listed_.emplace(topic->id, index).second;
+  if (!isNew) return;
   auto& topics = outcome.response.topics;
   if (topics.empty() || topics.back().name != topic->name) topics.push_back({topic->name});
   topics.back().partitions.push_back({.partitionIndex = index,

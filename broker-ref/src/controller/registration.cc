@@ -117,9 +117,14 @@ template <class Record, class Request>
 void describeNode(const Request& request, Record& record) {
   record.incarnationId = request.incarnationId;
   for (const auto& listener : request.listeners)
-    record.endPoints.push_back({listener.name, listener.host, listener.port, listener.securityProtocol, {}});
+    record.endPoints.push_back({.name = listener.name,
+                                .host = listener.host,
+                                .port = listener.port,
+                                .securityProtocol = listener.securityProtocol});
   for (const auto& feature : request.features)
-    record.features.push_back({feature.name, feature.minSupportedVersion, feature.maxSupportedVersion, {}});
+    record.features.push_back({.name = feature.name,
+                               .minSupportedVersion = feature.minSupportedVersion,
+                               .maxSupportedVersion = feature.maxSupportedVersion});
 }
 
 }  // namespace
@@ -149,7 +154,9 @@ RegisterBrokerChange::RegisterBrokerChange(const ControlContext& context, const 
   record.rack = request.rack;
   record.fenced = true;
   record.logDirs = request.logDirs;
-  if (!outcome.records.add(record, 4) || !restartReplicas(context, request, outcome.records)) {
+  Status status = outcome.records.add(record, 4);
+  if (status) status = restartReplicas(context, request, outcome.records);
+  if (!status) {
     outcome = {};
     outcome.response.errorCode = ErrorCode::InvalidRegistration;
     return;
@@ -167,42 +174,43 @@ BrokerHeartbeatChange::BrokerHeartbeatChange(const ControlContext& context, cons
   response.isCaughtUp = request.currentMetadataOffset >= broker->epoch;
   response.isFenced = broker->fenced;
   const bool leaves = request.wantShutDown || request.wantFence;
-  Status made;
+  Status status;
   if (leaves && !broker->fenced) {
-    made = addFencing(*broker, true, outcome.records);
-    if (made) made = takeReplicasOffline(context, broker->id, outcome.records);
+    status = addFencing(*broker, true, outcome.records);
+    if (status) status = takeReplicasOffline(context, broker->id, outcome.records);
     response.isFenced = true;
   } else if (!leaves && broker->fenced && response.isCaughtUp) {
-    made = addFencing(*broker, false, outcome.records);
-    if (made) made = bringReplicasOnline(context, broker->id, outcome.records);
+    status = addFencing(*broker, false, outcome.records);
+    if (status) status = bringReplicasOnline(context, broker->id, outcome.records);
     response.isFenced = false;
   } else {
-    made = failDirectories(context, *broker, request.offlineLogDirs, outcome.records);
+    status = failDirectories(context, *broker, request.offlineLogDirs, outcome.records);
   }
   response.shouldShutDown = request.wantShutDown;
-  if (made) return;
+  if (status) return;
   outcome = {};
   response.errorCode = ErrorCode::UnknownServerError;
 }
 
 BrokerFencing::BrokerFencing(const ControlContext& context, const Request& request) {
   std::vector<std::int32_t> gone;
-  bool made = true;
+  Status status;
   for (const auto& [id, epoch] : request.epochs) {
     const image::BrokerImage* broker = context.image.broker(id);
     if (broker == nullptr || broker->fenced || broker->epoch != epoch) continue;
     gone.push_back(id);
-    made = made && addFencing(*broker, true, outcome.records);
+    if (status) status = addFencing(*broker, true, outcome.records);
   }
   const auto isAffected = [&](const PartitionImage& partition) {
     return std::any_of(gone.begin(), gone.end(), [&](std::int32_t id) { return contains(partition.replicas, id); });
   };
-  made = made && changePartitions(context, outcome.records, isAffected, [&](PartitionChange& change) {
-           const std::int32_t leader = change.next().leader;
-           for (const std::int32_t id : without(gone, {leader})) change.takeOffline(id);
-           if (contains(gone, leader)) change.takeOffline(leader);  // last, because it has the most records
-         });
-  if (!made) outcome = {{}, {ErrorCode::UnknownServerError}};
+  const auto takeOffline = [&](PartitionChange& change) {
+    const std::int32_t leader = change.next().leader;
+    for (const std::int32_t id : without(gone, {leader})) change.takeOffline(id);
+    if (contains(gone, leader)) change.takeOffline(leader);  // last, because it has the most records
+  };
+  if (status) status = changePartitions(context, outcome.records, isAffected, takeOffline);
+  if (!status) outcome = {.response = {.errorCode = ErrorCode::UnknownServerError}};
 }
 
 RegisterControllerChange::RegisterControllerChange(const ControlContext&, const Request& request) {
@@ -231,9 +239,9 @@ BrokerRemoval::BrokerRemoval(const ControlContext& context, const Request& reque
   record.brokerId = broker->id;
   record.brokerEpoch = broker->epoch;
   const auto forget = [&](PartitionChange& change) { change.takeOfflineUncleanly(broker->id); };
-  const bool made =
-      changePartitions(context, outcome.records, hasReplicaOn(broker->id), forget) && outcome.records.add(record, 0);
-  if (made) return;
+  Status status = changePartitions(context, outcome.records, hasReplicaOn(broker->id), forget);
+  if (status) status = outcome.records.add(record, 0);
+  if (status) return;
   outcome = {};
   outcome.response.errorCode = ErrorCode::UnknownServerError;
 }

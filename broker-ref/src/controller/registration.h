@@ -43,8 +43,8 @@ class BrokerFencing {
  public:
   static constexpr bool kSkipsLeadershipProof = true;
   struct Request {
-    std::map<std::int32_t, std::int64_t>
-        epochs;  ///< a broker is not fenced if it has since registered with a newer one
+    /// By broker id. A broker is not fenced if it has since registered with a newer epoch.
+    std::map<std::int32_t, std::int64_t> epochs;
   };
   BrokerFencing(const ControlContext& context, const Request& request);
   static bool step() { return false; }

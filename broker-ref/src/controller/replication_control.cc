@@ -79,7 +79,7 @@ void IsrChange::change(const image::TopicImage* topic, const Proposal& proposal)
 DirectoryAssignment::DirectoryAssignment(const ControlContext& context, const Request& request) {
   std::size_t entries = 0;
   for (const auto& directory : request.directories) {
-    entries += directory.topics.empty();
+    if (directory.topics.empty()) ++entries;
     for (const auto& topic : directory.topics) entries += std::max<std::size_t>(1, topic.partitions.size());
   }
   const image::BrokerImage* broker = context.image.broker(request.brokerId);
@@ -109,7 +109,9 @@ ErrorCode DirectoryAssignment::assign(const ControlContext& context, std::int32_
   if (!contains(partition->replicas, broker)) return ErrorCode::NotLeaderOrFollower;
   // The other reserved ids mean "any directory", which would make a lost replica look available.
   const bool isReserved = image::isReservedDirectory(directory) && directory != image::kLostDirectory;
-  if (isReserved || !seen_.emplace(topicId, index).second) return ErrorCode::InvalidRequest;
+  if (isReserved) return ErrorCode::InvalidRequest;
+  const bool isNew = seen_.emplace(topicId, index).second;
+  if (!isNew) return ErrorCode::InvalidRequest;
   PartitionChange change(context.image, *topic, index, ElectionRules::of(context, *topic));
   change.setDirectory(broker, directory);
   return change.finish(outcome.records) ? ErrorCode::None : ErrorCode::UnknownServerError;
@@ -146,8 +148,8 @@ Status LeaderElection::elect(const image::TopicImage* topic, std::int32_t index)
   const bool isUnclean = request_.electionType == kUnclean;
   const image::PartitionImage* partition = partitionOf(topic, index);
   if (partition == nullptr) return fail(ErrorCode::UnknownTopicOrPartition);
-  const auto isSatisfied = [isUnclean](const image::PartitionImage& one) {
-    return isUnclean ? one.leader != kNoLeader : one.leader == one.replicas.front();
+  const auto isSatisfied = [isUnclean](const image::PartitionImage& state) {
+    return isUnclean ? state.leader != kNoLeader : state.leader == state.replicas.front();
   };
   if (elected_.contains({topic->id, index})) return {};
   if (isSatisfied(*partition)) return fail(ErrorCode::ElectionNotNeeded);

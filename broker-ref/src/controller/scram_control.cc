@@ -60,12 +60,14 @@ void ScramChange::note(std::string_view user, Result<RecordList> change) {
 
 bool ScramChange::step() {
   if (deleted_ < request_.deletions.size()) {
-    const auto& deletion = request_.deletions[deleted_++];
+    const auto& deletion = request_.deletions[deleted_];
+    ++deleted_;
     note(deletion.name, deleteCredential(context_.image, deletion));
     return true;
   }
   if (upserted_ < request_.upsertions.size()) {
-    const auto& upsertion = request_.upsertions[upserted_++];
+    const auto& upsertion = request_.upsertions[upserted_];
+    ++upserted_;
     note(upsertion.name, upsertCredential(upsertion));
     return true;
   }

@@ -160,7 +160,8 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
 
 bool TopicCreation::step() {
   if (next_ == request_.topics.size()) return false;
-  const auto& topic = request_.topics[next_++];
+  const auto& topic = request_.topics[next_];
+  ++next_;
   if (counted_) {
     create(topic);
     return next_ < request_.topics.size();
@@ -173,18 +174,19 @@ bool TopicCreation::step() {
 }
 
 void TopicCreation::create(const Request::CreatableTopic& topic) {
-  const int named = names_.take(topic.name);
-  if (named == NameCounts::kHandled) return;
+  const int occurrences = names_.take(topic.name);
+  if (occurrences == NameCounts::kHandled) return;
   CreateResult result;
   result.name = topic.name;
   RecordList records;
   Status status;
-  if (named > 1)
+  if (occurrences > 1)
     status = fail(ErrorCode::InvalidRequest, "Duplicate topic name.");
   else if (partitions_ > kMaxPartitionsPerRequest)
     status = fail(ErrorCode::PolicyViolation, "Excessively large number of partitions per request.");
-  else if (status = checkNewName(context_, topic.name); status)
-    status = createTopic(context_, topic, directories_, records, result);
+  else
+    status = checkNewName(context_, topic.name);
+  if (status) status = createTopic(context_, topic, directories_, records, result);
   setError(result, status ? Error() : status.error());
   outcome.response.topics.push_back(std::move(result));
   if (!status || request_.validateOnly) return;
@@ -229,7 +231,8 @@ bool TopicDeletion::step() {
     remove(request_.topics[next_]);
   else
     remove({.name = request_.topicNames[next_ - request_.topics.size()]});
-  return ++next_ < count;
+  ++next_;
+  return next_ < count;
 }
 
 void TopicDeletion::remove(const Request::DeleteTopicState& topic) {
@@ -308,19 +311,20 @@ using CreatePartitionsRequest = protocol::CreatePartitionsRequest;
 
 bool PartitionCreation::step() {
   if (next_ == request_.topics.size()) return false;
-  const auto& topic = request_.topics[next_++];
+  const auto& topic = request_.topics[next_];
+  ++next_;
   if (!counted_) {
     names_.add(topic.name);
     counted_ = next_ == request_.topics.size();
     if (counted_) next_ = 0;
     return true;
   }
-  if (const int named = names_.take(topic.name); named != NameCounts::kHandled) {
+  if (const int occurrences = names_.take(topic.name); occurrences != NameCounts::kHandled) {
     auto& result = outcome.response.results.emplace_back();
     result.name = topic.name;
     RecordList records;
-    const Status status = named > 1 ? fail(ErrorCode::InvalidRequest, "Duplicate topic name.")
-                                    : addPartitions(context_, topic, directories_, records);
+    const Status status = occurrences > 1 ? fail(ErrorCode::InvalidRequest, "Duplicate topic name.")
+                                          : addPartitions(context_, topic, directories_, records);
     if (status && !request_.validateOnly) outcome.records.add(std::move(records));
     setError(result, status ? Error() : status.error());
   }

@@ -67,16 +67,16 @@ AclImage::AclImage(const AclImage& base, const AclChanges& changes) {
 }
 
 bool AclImage::contains(const Acl& acl) const {
-  const auto found = std::lower_bound(acls_.begin(), acls_.end(), acl, [](const AclPtr& one, const Acl& wanted) {
-    return static_cast<const Acl&>(*one) < wanted;
+  const auto found = std::lower_bound(acls_.begin(), acls_.end(), acl, [](const AclPtr& stored, const Acl& wanted) {
+    return static_cast<const Acl&>(*stored) < wanted;
   });
   return found != acls_.end() && static_cast<const Acl&>(**found) == acl;
 }
 
 const AclImage::Pattern* AclImage::floor(ResourceType type, PatternType pattern, std::string_view name) const {
-  const auto after = std::partition_point(patterns_.begin(), patterns_.end(), [&](const Pattern& one) {
-    if (one.type != type) return one.type < type;
-    return one.pattern != pattern ? one.pattern < pattern : one.name <= name;
+  const auto after = std::partition_point(patterns_.begin(), patterns_.end(), [&](const Pattern& stored) {
+    if (stored.type != type) return stored.type < type;
+    return stored.pattern != pattern ? stored.pattern < pattern : stored.name <= name;
   });
   if (after == patterns_.begin()) return nullptr;
   const Pattern& found = *std::prev(after);

@@ -30,9 +30,13 @@ struct Acl {
   /// Converts a record or a request's entry.
   template <class Wire>
   [[nodiscard]] static Acl from(const Wire& wire, std::int8_t patternType) {
-    return {
-        ResourceType{wire.resourceType}, PatternType{patternType},       wire.resourceName, wire.principal, wire.host,
-        Operation{wire.operation},       Permission{wire.permissionType}};
+    return {.type = ResourceType{wire.resourceType},
+            .pattern = PatternType{patternType},
+            .name = wire.resourceName,
+            .principal = wire.principal,
+            .host = wire.host,
+            .operation = Operation{wire.operation},
+            .permission = Permission{wire.permissionType}};
   }
   /// Sets the resource pattern of a record or a response's entry.
   template <class Wire>
@@ -70,13 +74,13 @@ struct AclFilter {
 
   template <class Wire>
   [[nodiscard]] static AclFilter from(const Wire& wire) {
-    return {ResourceType{wire.resourceTypeFilter},
-            PatternType{wire.patternTypeFilter},
-            wire.resourceNameFilter,
-            wire.principalFilter,
-            wire.hostFilter,
-            Operation{wire.operation},
-            Permission{wire.permissionType}};
+    return {.type = ResourceType{wire.resourceTypeFilter},
+            .pattern = PatternType{wire.patternTypeFilter},
+            .name = wire.resourceNameFilter,
+            .principal = wire.principalFilter,
+            .host = wire.hostFilter,
+            .operation = Operation{wire.operation},
+            .permission = Permission{wire.permissionType}};
   }
   [[nodiscard]] bool matches(const Acl& acl) const;
 };

@@ -93,8 +93,11 @@ struct ControllerImage {
 /// Fills in a registration's listeners.
 template <class List>
 void addEndpoints(const std::vector<BrokerEndpoint>& endpoints, List& listeners) {
-  for (const BrokerEndpoint& one : endpoints)
-    listeners.push_back({one.listener, one.host, one.port, one.securityProtocol, {}});
+  for (const BrokerEndpoint& endpoint : endpoints)
+    listeners.push_back({.name = endpoint.listener,
+                         .host = endpoint.host,
+                         .port = endpoint.port,
+                         .securityProtocol = endpoint.securityProtocol});
 }
 
 /// The numbers are wire values (org.apache.kafka.common.config.ConfigResource.Type).

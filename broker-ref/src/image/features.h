@@ -46,7 +46,8 @@ inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
 template <class List>
 void addSupportedFeatures(List& features) {
   for (const SupportedFeature& feature : kSupportedFeatures)
-    features.push_back({std::string(feature.name), feature.min, feature.max, {}});
+    features.push_back(
+        {.name = std::string(feature.name), .minSupportedVersion = feature.min, .maxSupportedVersion = feature.max});
 }
 
 }  // namespace klamm::broker::image

@@ -43,8 +43,10 @@ template <class Record, class Node>
 void describeNode(Record& record, Node& node) {
   node.incarnation = record.incarnationId;
   for (auto& endpoint : record.endPoints) {
-    node.endpoints.push_back(
-        {std::move(endpoint.name), std::move(endpoint.host), endpoint.port, endpoint.securityProtocol});
+    node.endpoints.push_back({.listener = std::move(endpoint.name),
+                              .host = std::move(endpoint.host),
+                              .port = endpoint.port,
+                              .securityProtocol = endpoint.securityProtocol});
   }
   for (auto& feature : record.features) {
     node.features.emplace(std::move(feature.name),
@@ -265,7 +267,9 @@ struct Replayer {
   }
 
   Status operator()(protocol::RegisterControllerRecord& record) {
-    describeNode(record, state.controllers[record.controllerId] = {});
+    ControllerImage controller;
+    describeNode(record, controller);
+    state.controllers.insert_or_assign(record.controllerId, std::move(controller));
     return {};
   }
 
@@ -275,7 +279,8 @@ struct Replayer {
   }
 
   [[nodiscard]] ScramUsers& scramUsers() {
-    return state.scramUsers ? *state.scramUsers : state.scramUsers.emplace(base.scramUsers());
+    if (!state.scramUsers) state.scramUsers.emplace(base.scramUsers());
+    return *state.scramUsers;
   }
 
   Status operator()(const protocol::UserScramCredentialRecord& record) {
@@ -335,21 +340,20 @@ struct Replayer {
     return {};
   }
 
-  /// Decodes and replays a record of type R if the frame holds one.
-  template <class R>
-  [[nodiscard]] std::optional<Status> tryAs(const protocol::MetadataFrame& frame) {
-    if (frame.type != R::kApiKey) return std::nullopt;
-    auto record = protocol::decodeMetadata<R>(frame);
-    if (!record) return Status(fail(record.error()));
-    return (*this)(*record);
-  }
-
-  template <class... Rs>
-  [[nodiscard]] Status dispatch(const protocol::MetadataFrame& frame, const Buffer& record) {
-    std::optional<Status> done;
-    (void)((done = tryAs<Rs>(frame)) || ...);
-    if (!done) state.foreignRecords.push_back(record);
-    return done ? *std::move(done) : Status();
+  /// Decodes and replays the frame as whichever of these types it holds. Keeps any other as a foreign record.
+  template <class Record, class... Others>
+  [[nodiscard]] Status dispatch(const protocol::MetadataFrame& frame, const Buffer& encoded) {
+    if (frame.type == Record::kApiKey) {
+      auto record = protocol::decodeMetadata<Record>(frame);
+      if (!record) return fail(record.error());
+      return (*this)(*record);
+    }
+    if constexpr (sizeof...(Others) > 0) {
+      return dispatch<Others...>(frame, encoded);
+    } else {
+      state.foreignRecords.push_back(encoded);
+      return {};
+    }
   }
 };
 
@@ -450,7 +454,8 @@ void ImageBuilder::startOver() {
   for (const auto& topic : base_->topics()) empty->removed.insert(topic->id);
   for (const auto& [resource, values] : base_->configs_) empty->changedConfigs.insert(resource);
   empty->scramUsers.emplace();
-  empty->brokersChanged = empty->featuresChanged = true;
+  empty->brokersChanged = true;
+  empty->featuresChanged = true;
   state_ = std::move(empty);
   beforeTransaction_.reset();
 }

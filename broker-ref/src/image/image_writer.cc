@@ -46,7 +46,8 @@ template <class Record, class Node>
   Record record;
   record.incarnationId = node.incarnation;
   addEndpoints(node.endpoints, record.endPoints);
-  for (const auto& [name, range] : node.features) record.features.push_back({name, range.min, range.max, {}});
+  for (const auto& [name, range] : node.features)
+    record.features.push_back({.name = name, .minSupportedVersion = range.min, .maxSupportedVersion = range.max});
   return record;
 }
 

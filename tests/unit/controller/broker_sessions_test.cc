@@ -16,7 +16,10 @@ class BrokerSessionsTest : public testing::Test {
   BrokerSessionsTest() {
     image::ImageBuilder builder(std::make_shared<image::ClusterImage>());
     const RecordList records = registrationRecords({.id = 2}, 0).value();
-    for (std::int64_t offset = 0; const Buffer& value : records.values()) EXPECT_TRUE(builder.replay(value, offset++));
+    for (std::int64_t offset = 0; const Buffer& value : records.values()) {
+      EXPECT_TRUE(builder.replay(value, offset));
+      ++offset;
+    }
     image_ = builder.finish(1).first;
     sessions_.renew(broker(), false, now_);
   }

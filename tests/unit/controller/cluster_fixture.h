@@ -36,7 +36,10 @@ class ClusterTest : public testing::Test {
   void apply(const RecordList& records) {
     image::ImageBuilder builder(image_);
     std::int64_t offset = image_->offset();
-    for (const Buffer& value : records.values()) ASSERT_TRUE(builder.replay(value, ++offset));
+    for (const Buffer& value : records.values()) {
+      ++offset;
+      ASSERT_TRUE(builder.replay(value, offset));
+    }
     image_ = builder.finish(1).first;
   }
 

@@ -12,8 +12,10 @@ class Placement : public ClusterTest {
  protected:
   Placement() : ClusterTest(0) {}
   void addBrokers(const std::vector<std::string>& racks) {
-    for (std::int32_t id = 0; const std::string& rack : racks)
-      apply(registrationRecords({.id = ++id, .rack = rack}, image_->offset() + 1).value());
+    for (std::int32_t id = 0; const std::string& rack : racks) {
+      ++id;
+      apply(registrationRecords({.id = id, .rack = rack}, image_->offset() + 1).value());
+    }
   }
 };
 

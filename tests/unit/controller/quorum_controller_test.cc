@@ -295,7 +295,8 @@ TEST_F(QuorumControllerTest, ANewProcessCanReuseABrokerIdOnceTheOldSessionExpire
   ASSERT_EQ(result, ErrorCode::None);
   protocol::BrokerHeartbeatRequest heartbeat;
   heartbeat.brokerId = 2;
-  heartbeat.brokerEpoch = heartbeat.currentMetadataOffset = epoch;
+  heartbeat.brokerEpoch = epoch;
+  heartbeat.currentMetadataOffset = epoch;
   controller_->heartbeat(heartbeat, [](const protocol::BrokerHeartbeatResponse&) {});
   worker_.runAll();
   ASSERT_FALSE(controller_->image()->broker(2)->fenced);

@@ -49,7 +49,10 @@ class Registration : public testing::Test {
   void apply(const RecordList& records) {
     image::ImageBuilder builder(image_);
     std::int64_t offset = image_->offset() + 1;
-    for (const Buffer& value : records.values()) ASSERT_TRUE(builder.replay(value, offset++));
+    for (const Buffer& value : records.values()) {
+      ASSERT_TRUE(builder.replay(value, offset));
+      ++offset;
+    }
     image_ = builder.finish(1).first;
   }
   void beat(std::int32_t broker, bool leaves = false) {

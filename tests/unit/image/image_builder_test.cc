@@ -27,7 +27,8 @@ class ImageBuilderTest : public testing::Test {
  protected:
   template <class R>
   Status replay(ImageBuilder& builder, const R& record) {
-    return builder.replay(protocol::encodeMetadata(record, R::kVersions.last).value(), nextOffset_++);
+    const std::int64_t offset = nextOffset_++;
+    return builder.replay(protocol::encodeMetadata(record, R::kVersions.last).value(), offset);
   }
   protocol::TopicRecord topic(const std::string& name, const Uuid& id) {
     protocol::TopicRecord record;
@@ -39,9 +40,11 @@ class ImageBuilderTest : public testing::Test {
     protocol::PartitionRecord record;
     record.partitionId = number;
     record.topicId = id;
-    record.replicas = record.isr = {1};
+    record.replicas = {1};
+    record.isr = {1};
     record.leader = 1;
-    record.leaderEpoch = record.partitionEpoch = 0;
+    record.leaderEpoch = 0;
+    record.partitionEpoch = 0;
     record.directories = {Uuid{7, 7}};
     return record;
   }
