@@ -50,13 +50,13 @@ class OpenTelemetry : public testing::Test {
   void note(const trace_sdk::SpanData& span) {
     EXPECT_EQ(Text(span.GetDescription()), "") << "a message may quote the record";
     for (const auto& event : span.GetEvents()) EXPECT_TRUE(event.GetAttributes().empty());
-    EndedSpan ended{Text(span.GetName()),
-                    hexOf(span.GetTraceId()),
-                    hexOf(span.GetSpanId()),
-                    hexOf(span.GetParentSpanId()),
-                    span.GetStatus() == opentelemetry::trace::StatusCode::kError,
-                    span.GetSpanKind(),
-                    {}};
+    EndedSpan ended{.name = Text(span.GetName()),
+                    .trace = hexOf(span.GetTraceId()),
+                    .id = hexOf(span.GetSpanId()),
+                    .parent = hexOf(span.GetParentSpanId()),
+                    .hasFailed = span.GetStatus() == opentelemetry::trace::StatusCode::kError,
+                    .kind = span.GetSpanKind(),
+                    .attributes = {}};
     for (const auto& [name, value] : span.GetAttributes()) {
       const Text* text = opentelemetry::nostd::get_if<Text>(&value);
       ended.attributes[name] = text != nullptr ? *text : std::to_string(opentelemetry::nostd::get<std::int64_t>(value));
