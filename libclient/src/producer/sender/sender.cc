@@ -584,9 +584,8 @@ void Sender::endAttempt(std::unique_ptr<Batch>&& batch,
   BatchQueue& queue = batch->queue;
   KLAMM_CHECK(stateOf(queue).inFlight > 0);
   if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
-  if (!batch->is(BatchState::Done))
-    completeOrRetry(batch, partitionResponse, error,
-                    actions);  // otherwise it expired in flight and was already reported
+  // A batch that has expired in flight was already reported.
+  if (!batch->is(BatchState::Done)) completeOrRetry(batch, partitionResponse, error, actions);
   batch.reset();
   --stateOf(queue).inFlight;
 }
