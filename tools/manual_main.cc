@@ -33,6 +33,6 @@ int main(int count, char** words) {
   bool written = write(directory / "klamm.1", overviewPage());
   for (const Tool& tool : allTools())
     if (const std::string program = programOf(tool); !program.empty())
-      written = write(directory / (program + ".1"), toolPage(tool)) && written;
+      if (!write(directory / (program + ".1"), toolPage(tool))) written = false;
   return written ? 0 : 1;
 }

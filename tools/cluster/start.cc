@@ -89,8 +89,9 @@ class TemporaryDirectory {
 
 ClusterLayout layoutOf(const Arguments& arguments, int existingNodes) {
   const ClusterLayout layout{
-      arguments.int32("nodes").value_or(existingNodes != 0 ? existingNodes : ClusterLayout().nodes),
-      arguments.int32("port").value_or(0), arguments.textOr("advertise", "")};
+      .nodes = arguments.int32("nodes").value_or(existingNodes != 0 ? existingNodes : ClusterLayout().nodes),
+      .firstPort = arguments.int32("port").value_or(0),
+      .advertised = arguments.textOr("advertise", "")};
   if (layout.nodes < 1 || layout.nodes > kMaxNodes) throw UsageError(fmt::format("--nodes must be 1 to {}", kMaxNodes));
   if (const int last = kMaxPort + 1 - layout.nodes; layout.firstPort < 0 || layout.firstPort > last)
     throw UsageError(fmt::format("--port must be 0 to {}", last));
@@ -156,7 +157,8 @@ class LocalCluster {
       throw UsageError("--data: the path must not contain a comma or a backslash");
     const int existing = data ? nodesIn(*data) : 0;
     const ClusterLayout layout = layoutOf(arguments_, existing);
-    directory_ = data ? *data : temporary_.emplace().path();
+    if (!data) temporary_.emplace();
+    directory_ = data ? *data : temporary_->path();
     std::filesystem::create_directories(directory_);
     lock_.emplace(directory_);
     if (existing != 0 && layout.nodes != existing)
@@ -279,7 +281,8 @@ class LocalCluster {
                                  .allowsWrites = true,
                                  .own = own};
       if (registry) options.client["schema.registry.url"] = registryUrl_;
-      uiLink_ = console.emplace(options, timeline).link();
+      console.emplace(options, timeline);
+      uiLink_ = console->link();
     }
     const auto endpoint = faultPort_ ? orThrow(faults::HttpEndpoint::open(injector, *faultPort_)) : nullptr;
     const std::string url = endpoint ? endpoint->url() : "";

@@ -135,12 +135,15 @@ class ExploreCommand {
 
   [[nodiscard]] std::optional<explore::Fault> nextFault() {
     const MutexLock lock(mutex_);
-    for (; !explorer_.isDone(); finished_.wait(mutex_))
+    while (!explorer_.isDone()) {
       if (auto fault = explorer_.next()) {
         if (rewritesLine_)
-          show(counter_ + (fault->api.empty() ? "without a fault" : fault->text()) + ": running", false);
+          show(counter_ + (fault->kind == explore::FaultKind::None ? "without a fault" : fault->text()) + ": running",
+               false);
         return fault;
       }
+      finished_.wait(mutex_);
+    }
     return std::nullopt;
   }
 
@@ -187,17 +190,18 @@ class ExploreCommand {
       return LaunchOptions{.command = command, .environment = variables, .showsOutput = arguments_.has("replay")};
     };
     std::optional<ProcessTree> setup;  // it may leave a database running for the other steps
-    if (setup_)
-      if (auto failure = awaitCommand("setup", setup.emplace(launch({"/bin/sh", "-c", *setup_})), limits_))
-        return {.error = failure};
+    if (setup_) {
+      setup.emplace(launch({"/bin/sh", "-c", *setup_}));
+      if (auto failure = awaitCommand("setup", *setup, limits_)) return {.error = failure};
+    }
     broker::RemoteFaults faults(url);
     const PropertyMap login = consoleClient(arguments_, servers, cluster.value("clients", std::vector<std::string>()));
     explore::Trial trial(faults, explore::ownClient({login.begin(), login.end()}), fault);
-    const auto failure = Program{.launch = launch(command_),
-                                 .limits = limits_,
-                                 .separation = separation_,
-                                 .untilCommitted = arguments_.all("until-committed")}
-                             .run(trial);
+    const Program program{.launch = launch(command_),
+                          .limits = limits_,
+                          .separation = separation_,
+                          .untilCommitted = arguments_.all("until-committed")};
+    const explore::Failure failure = program.run(trial);
     if (failure || !check_) return trial.outcome(failure);
     ProcessTree check(launch({"/bin/sh", "-c", *check_}));
     return trial.outcome(awaitCommand("check", check, limits_));

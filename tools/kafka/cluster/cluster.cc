@@ -62,7 +62,10 @@ void listEndpoints(Admin& admin, bool fromControllers, bool includeFenced) {
 
 void unregister(Admin& admin, std::int32_t id, bool isController) {
   try {
-    (isController ? admin.unregisterController(id) : admin.unregisterBroker(id)).get();
+    if (isController)
+      admin.unregisterController(id).get();
+    else
+      admin.unregisterBroker(id).get();
     print(fmt::format("{} {} is no longer registered.\n", isController ? "Controller" : "Broker", id));
   } catch (const UnsupportedVersionException&) {
     throw ToolError(fmt::format("The target cluster does not support the {} unregistration API.",

@@ -165,19 +165,18 @@ Plan readPlan(const std::string& path, const std::vector<std::string>& groups) {
   for (const std::vector<std::string>& fields : parseCsv(readTextFile(path))) {
     ++number;
     if (fields.size() == 1 && fields.front().empty()) continue;
-    const bool named = fields.size() == 4;
-    TopicPartition partition;
-    std::int64_t offset = 0;
-    const auto parsed = []<class T>(const std::string& text, T& to) {
-      const auto value = parseDecimal<T>(text);
-      to = value.value_or(0);
-      return value.has_value();
-    };
-    if ((!named && (fields.size() != 3 || groups.size() != 1)) ||
-        !parsed(fields[fields.size() - 2], partition.partition) || !parsed(fields.back(), offset))
+    const bool hasGroup = fields.size() == 4;
+    std::optional<std::int32_t> partition;
+    std::optional<std::int64_t> offset;
+    if (hasGroup || (fields.size() == 3 && groups.size() == 1)) {
+      partition = parseDecimal<std::int32_t>(fields[fields.size() - 2]);
+      offset = parseDecimal<std::int64_t>(fields.back());
+    }
+    if (!partition || !offset)
       throw UsageError(fmt::format("{}:{}: a line should be topic,partition,offset", path, number));
-    partition.topic = fields[fields.size() - 3];
-    plan[named ? fields.front() : groups.front()][partition] = offset;
+    const std::string& group = hasGroup ? fields.front() : groups.front();
+    const std::string& topic = fields[fields.size() - 3];
+    plan[group][{topic, *partition}] = *offset;
   }
   return plan;
 }

@@ -52,7 +52,7 @@ struct GroupListColumns {
   bool type = false;
   bool state = false;
 };
-/// `types` and `states` add those columns. With neither, lists only the names.
+/// Without further columns, lists only the names.
 [[nodiscard]] std::string listTable(const std::vector<GroupListing>& groups, GroupListColumns shown = {});
 
 [[nodiscard]] std::string shareOffsetsTable(const std::string& group, const ShareGroupOffsets& offsets, bool verbose);
