@@ -23,9 +23,9 @@ constexpr std::string_view kScenarios[] = {"shift-by",  "to-offset",   "to-earli
                                            "to-latest", "by-duration", "to-datetime", "from-file"};
 
 using Offsets = std::map<TopicPartition, std::int64_t>;
-using Plan = std::map<std::string, Offsets>;  // by group
+using ResetPlan = std::map<std::string, Offsets>;  // by group
 
-std::map<TopicPartition, ListedOffset> listed(Admin& admin, const TopicPartitions& partitions, OffsetSpec spec) {
+std::map<TopicPartition, ListedOffset> listOffsetsAt(Admin& admin, const TopicPartitions& partitions, OffsetSpec spec) {
   std::map<TopicPartition, OffsetSpec> wanted;
   for (const TopicPartition& partition : partitions) wanted[partition] = spec;
   std::map<TopicPartition, ListedOffset> offsets;
@@ -66,9 +66,9 @@ void requirePartitions(Admin& admin, const TopicPartitions& partitions) {
   if (const std::string missing = without(partitions, present.existing); !missing.empty())
     throw UnknownTopicOrPartitionException(
         Error(ErrorCode::UnknownTopicOrPartition, fmt::format("The partitions \"{}\" do not exist", missing)));
-  if (const std::string orphans = without(partitions, present.withLeader); !orphans.empty())
+  if (const std::string leaderless = without(partitions, present.withLeader); !leaderless.empty())
     throw LeaderNotAvailableException(
-        Error(ErrorCode::LeaderNotAvailable, fmt::format("The partitions \"{}\" have no leader", orphans)));
+        Error(ErrorCode::LeaderNotAvailable, fmt::format("The partitions \"{}\" have no leader", leaderless)));
 }
 
 /// Clamps offsets to the log's range and prints a warning, as Kafka's tool does.
@@ -76,8 +76,8 @@ void keepWithinLog(Admin& admin, Offsets& offsets) {
   TopicPartitions partitions;
   for (const auto& [partition, offset] : offsets) partitions.push_back(partition);
   requirePartitions(admin, partitions);
-  const auto earliest = listed(admin, partitions, OffsetSpec::earliest());
-  const auto latest = listed(admin, partitions, OffsetSpec::latest());
+  const auto earliest = listOffsetsAt(admin, partitions, OffsetSpec::earliest());
+  const auto latest = listOffsetsAt(admin, partitions, OffsetSpec::latest());
   for (auto& [partition, offset] : offsets) {
     const std::int64_t first = earliest.at(partition).offset;
     const std::int64_t end = latest.at(partition).offset;
@@ -98,9 +98,9 @@ void keepWithinLog(Admin& admin, Offsets& offsets) {
 /// Returns the offset of the first record at or after a time, or the end offset if there is no such record.
 Offsets atTime(Admin& admin, const TopicPartitions& partitions, std::int64_t timestamp) {
   Offsets offsets;
-  const auto latest = listed(admin, partitions, OffsetSpec::latest());
+  const auto latest = listOffsetsAt(admin, partitions, OffsetSpec::latest());
   for (const auto& [partition, found] :
-       listed(admin, partitions, OffsetSpec::forTimestamp(std::max<std::int64_t>(timestamp, 0)))) {
+       listOffsetsAt(admin, partitions, OffsetSpec::forTimestamp(std::max<std::int64_t>(timestamp, 0)))) {
     offsets[partition] = found.offset >= 0 ? found.offset : latest.at(partition).offset;
     if (found.offset < 0)
       say(fmt::format("\nWarn: Partition {} from topic {} is empty. Falling back to latest known offset.",
@@ -123,11 +123,11 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
         without.push_back(partition);
     }
     if (!without.empty())
-      for (const auto& [partition, found] : listed(admin, without, spec)) offsets[partition] = found.offset;
+      for (const auto& [partition, found] : listOffsetsAt(admin, without, spec)) offsets[partition] = found.offset;
   };
   if (arguments.has("to-earliest") || arguments.has("to-latest")) {
     for (const auto& [partition, found] :
-         listed(admin, partitions, arguments.has("to-earliest") ? OffsetSpec::earliest() : OffsetSpec::latest()))
+         listOffsetsAt(admin, partitions, arguments.has("to-earliest") ? OffsetSpec::earliest() : OffsetSpec::latest()))
       offsets[partition] = found.offset;
   } else if (const auto offset = arguments.int64("to-offset")) {
     for (const TopicPartition& partition : partitions) offsets[partition] = *offset;
@@ -159,8 +159,8 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
 }
 
 /// Reads lines of "topic,partition,offset" or, for several groups, "group,topic,partition,offset".
-Plan readPlan(const std::string& path, const std::vector<std::string>& groups) {
-  Plan plan;
+ResetPlan readPlan(const std::string& path, const std::vector<std::string>& groups) {
+  ResetPlan plan;
   int number = 0;
   for (const std::vector<std::string>& fields : parseCsv(readTextFile(path))) {
     ++number;
@@ -181,17 +181,17 @@ Plan readPlan(const std::string& path, const std::vector<std::string>& groups) {
   return plan;
 }
 
-/// Prints the plan in the format of --from-file. If `named` is set, each line starts with its group.
-void exportPlan(const Plan& plan, bool named) {
+/// Prints the plan in the format of --from-file. If `includesGroup` is set, each line starts with its group.
+void exportPlan(const ResetPlan& plan, bool includesGroup) {
   std::string text;
   for (const auto& [group, offsets] : plan)
     for (const auto& [partition, offset] : offsets)
-      text += fmt::format("{}{},{},{}\n", named ? csvField(group) + "," : "", csvField(partition.topic),
+      text += fmt::format("{}{},{},{}\n", includesGroup ? csvField(group) + "," : "", csvField(partition.topic),
                           partition.partition, offset);
   print(text + "\n");
 }
 
-void printPlan(const Plan& plan) {
+void printPlan(const ResetPlan& plan) {
   Table table({{"GROUP", 15}, {"TOPIC", 15}, {"PARTITION", 10}, {"NEW-OFFSET", 0}});
   for (const auto& [group, offsets] : plan)
     for (const auto& [partition, offset] : offsets)
@@ -263,10 +263,10 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
   std::vector<std::string> groups = arguments.all("group");
   if (arguments.has("all-groups"))
     for (const GroupListing& group : admin.listConsumerGroups().get()) groups.push_back(group.groupId);
-  Plan fromFile;
+  ResetPlan fromFile;
   if (const auto path = arguments.text("from-file")) fromFile = readPlan(*path, groups);
-  Plan plan;
-  bool fine = true;
+  ResetPlan plan;
+  bool succeeded = true;
   for (const auto& [group, description] : admin.describeConsumerGroups(groups).values) {
     std::string state = "Empty";  // a group that does not exist yet may be given offsets
     try {
@@ -277,7 +277,7 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
       say(fmt::format(
           "\nError: Assignments can only be reset if the group '{}' is inactive, but the current state is {}.", group,
           state));
-      fine = false;
+      succeeded = false;
       continue;
     }
     OffsetMap committed;
@@ -298,7 +298,7 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
     exportPlan(plan, arguments.all("group").size() != 1);
   else
     printPlan(plan);
-  return fine;
+  return succeeded;
 }
 
 bool resetShareOffsets(Admin& admin, const Arguments& arguments) {
@@ -311,7 +311,7 @@ bool resetShareOffsets(Admin& admin, const Arguments& arguments) {
     }
   } catch (const GroupIdNotFoundException&) {  // the reset creates it
   }
-  const Plan plan{{group, planForShareGroup(admin, arguments, group)}};
+  const ResetPlan plan{{group, planForShareGroup(admin, arguments, group)}};
   if (arguments.has("execute")) admin.alterShareGroupOffsets(group, plan.at(group)).all.get();
   if (arguments.has("export"))
     exportPlan(plan, false);
