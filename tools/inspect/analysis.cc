@@ -31,7 +31,7 @@ std::string firstFew(TopicPartitions partitions) {
 }
 
 /// Returns how far `to` is past `from`. Offsets go back after a truncation or a reset, which counts as 0.
-MaybeOffset advance(MaybeOffset from, MaybeOffset to) {
+MaybeOffset offsetDistance(MaybeOffset from, MaybeOffset to) {
   return from && to ? MaybeOffset(std::max<std::int64_t>(*to - *from, 0)) : std::nullopt;
 }
 
@@ -46,7 +46,8 @@ void addKnown(std::optional<double>& sum, MaybeOffset records) {
 Health healthOf(const PartitionStatus& partition, std::optional<std::int32_t> minIsr,
                 const std::vector<NodeStatus>& nodes) {
   const auto& replicas = partition.replicas;
-  const auto inSync = std::count_if(replicas.begin(), replicas.end(), [](const auto& one) { return one.isInSync; });
+  const auto inSync =
+      std::count_if(replicas.begin(), replicas.end(), [](const auto& replica) { return replica.isInSync; });
   if (!partition.leader) return Health::Offline;
   const auto leader = std::ranges::lower_bound(nodes, *partition.leader, {}, &NodeStatus::id);
   if (leader != nodes.end() && leader->state == NodeStatus::State::Unreachable) return Health::LeaderUnreachable;
@@ -66,8 +67,8 @@ std::optional<double> completeTopic(TopicStatus& topic, const TopicStatus* befor
     PartitionStatus& partition = topic.partitions[i];
     partition.health = healthOf(partition, topic.minIsr, nodes);
     topic.health = std::max(topic.health, partition.health);
-    addOffsets(topic.records, advance(partition.logStartOffset, partition.highWatermark));
-    if (i < comparable) addKnown(added, advance(before->partitions[i].highWatermark, partition.highWatermark));
+    addOffsets(topic.records, offsetDistance(partition.logStartOffset, partition.highWatermark));
+    if (i < comparable) addKnown(added, offsetDistance(before->partitions[i].highWatermark, partition.highWatermark));
   }
   return added;
 }
@@ -75,26 +76,26 @@ std::optional<double> completeTopic(TopicStatus& topic, const TopicStatus* befor
 void completeLag(GroupStatus& group, const Snapshot& snapshot) {
   bool hasCommits = false;
   group.lag = 0;
-  for (GroupPartition& one : group.partitions) {
-    if (const PartitionStatus* partition = snapshot.partition(one.partition))
-      one.highWatermark = partition->highWatermark;
-    if (!group.isShareGroup()) one.lag = advance(one.committed, one.highWatermark);
-    if (one.countsForLag()) addOffsets(group.lag, one.lag);
-    hasCommits |= one.committed.has_value();
+  for (GroupPartition& consumed : group.partitions) {
+    if (const PartitionStatus* partition = snapshot.partition(consumed.partition))
+      consumed.highWatermark = partition->highWatermark;
+    if (!group.isShareGroup()) consumed.lag = offsetDistance(consumed.committed, consumed.highWatermark);
+    if (consumed.countsForLag()) addOffsets(group.lag, consumed.lag);
+    hasCommits |= consumed.committed.has_value();
   }
   if (!hasCommits) group.lag.reset();
 }
 
 MaybeOffset committedIn(const GroupStatus& group, const TopicPartition& partition) {
   const auto at = std::partition_point(group.partitions.begin(), group.partitions.end(),
-                                       [&](const GroupPartition& one) { return one.partition < partition; });
+                                       [&](const GroupPartition& consumed) { return consumed.partition < partition; });
   return at != group.partitions.end() && at->partition == partition ? at->committed : std::nullopt;
 }
 
 /// A group that is past the last stable offset does not use read_committed. If that offset moves, transactions end.
-bool isHeldBack(const GroupPartition& read, const PartitionStatus& partition, const PartitionStatus* before) {
+bool isHeldBack(const GroupPartition& consumed, const PartitionStatus& partition, const PartitionStatus* before) {
   const MaybeOffset stable = partition.lastStableOffset;
-  if (!stable || stable >= partition.highWatermark || read.committed > stable || read.lag == 0) return false;
+  if (!stable || stable >= partition.highWatermark || consumed.committed > stable || consumed.lag == 0) return false;
   return before == nullptr || !before->lastStableOffset || before->lastStableOffset == stable;
 }
 
@@ -106,24 +107,24 @@ std::string transactionText(const std::optional<OpenTransaction>& open) {
 }
 
 /// Returns the most specific reason why a group does not read a partition. The text lacks the partition's name.
-std::optional<Finding> obstacleOf(const GroupStatus& group, const GroupPartition& read,
+std::optional<Finding> obstacleOf(const GroupStatus& group, const GroupPartition& consumed,
                                   const PartitionStatus& partition, const PartitionStatus* before) {
   if (!partition.leader) return Finding{"no-leader", "There is no leader for"};
   if (!partition.highWatermark)
     return Finding{"leader-unavailable", fmt::format("The leader, node {}, reports no offsets for", *partition.leader)};
-  if (!read.error.empty())
-    return Finding{"no-share-state", fmt::format("The broker cannot read the group's state ({}) for", read.error)};
-  if (read.committed > partition.highWatermark)
+  if (!consumed.error.empty())
+    return Finding{"no-share-state", fmt::format("The broker cannot read the group's state ({}) for", consumed.error)};
+  if (consumed.committed > partition.highWatermark)
     return Finding{"out-of-range",
                    fmt::format("The {} offset is past the end of", group.isShareGroup() ? "start" : "committed")};
   // Uses the lag, because a share group may have finished the records after its start offset.
-  if (partition.logStartOffset && read.lag > advance(partition.logStartOffset, partition.highWatermark))
+  if (partition.logStartOffset && consumed.lag > offsetDistance(partition.logStartOffset, partition.highWatermark))
     return Finding{"out-of-range", "Records were deleted before the group read them from"};
-  if (isHeldBack(read, partition, before))
+  if (isHeldBack(consumed, partition, before))
     return Finding{"open-transaction", transactionText(partition.transaction) + " blocks read_committed consumers of"};
   if (group.members.empty() || group.isRebalancing()) return std::nullopt;
-  if (!read.isAssigned() && read.lag > 0) return Finding{"unassigned", "No member is assigned"};
-  if (!read.committed && advance(partition.logStartOffset, partition.highWatermark) > 0)
+  if (!consumed.isAssigned() && consumed.lag > 0) return Finding{"unassigned", "No member is assigned"};
+  if (!consumed.committed && offsetDistance(partition.logStartOffset, partition.highWatermark) > 0)
     return Finding{"no-commit", group.isShareGroup() ? "The group has not acknowledged a record yet in"
                                                      : "The group has not committed an offset yet for"};
   return std::nullopt;
@@ -153,15 +154,15 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
   TopicPartitions stalled;
   bool mayBeMarkers = true;
   Duration stalledFor = Duration::max();
-  for (const GroupPartition& one : group.partitions) {
-    const PartitionStatus* partition = snapshot.partition(one.partition);
+  for (const GroupPartition& consumed : group.partitions) {
+    const PartitionStatus* partition = snapshot.partition(consumed.partition);
     if (partition == nullptr) continue;
-    if (const auto obstacle = obstacleOf(group, one, *partition, previous.partition(one.partition))) {
-      byObstacle[{obstacle->kind, obstacle->text}].push_back(one.partition);
-    } else if (const auto at = stalledSince.find(one.partition);
+    if (const auto obstacle = obstacleOf(group, consumed, *partition, previous.partition(consumed.partition))) {
+      byObstacle[{obstacle->kind, obstacle->text}].push_back(consumed.partition);
+    } else if (const auto at = stalledSince.find(consumed.partition);
                at != stalledSince.end() && now - at->second >= kStalledAfter) {
-      stalled.push_back(one.partition);
-      mayBeMarkers &= one.lag == 1;
+      stalled.push_back(consumed.partition);
+      mayBeMarkers &= consumed.lag == 1;
       stalledFor = std::min(stalledFor, now - at->second);
     }
   }
@@ -189,24 +190,25 @@ std::optional<double> Analysis::rateOf(std::optional<RateMeter>& meter, std::opt
 }
 
 /// Sets a group's rate, and returns since when its conditions have held.
-Analysis::Since Analysis::follow(GroupStatus& group, const Snapshot& snapshot, TimePoint now) {
-  Since& known = since_[group.id];
-  Since since{.meter = std::move(known.meter)};
+Analysis::GroupProgress Analysis::trackProgress(GroupStatus& group, const Snapshot& snapshot, TimePoint now) {
+  GroupProgress& known = groupProgress_[group.id];
+  GroupProgress progress{.meter = std::move(known.meter)};
   std::optional<double> finished;
   if (group.isRebalancing())
-    since.rebalancing = now - previousAt_ > kLongestGap ? now : known.rebalancing.value_or(now);
+    progress.rebalancing = now - previousAt_ > kLongestGap ? now : known.rebalancing.value_or(now);
   const GroupStatus* before = previous_.group(group.id);
-  for (const GroupPartition& one : group.partitions) {
+  for (const GroupPartition& consumed : group.partitions) {
     MaybeOffset committed;
-    if (before != nullptr && isSameTopic(snapshot.topic(one.partition.topic), previous_.topic(one.partition.topic)))
-      committed = committedIn(*before, one.partition);
-    addKnown(finished, advance(committed, one.committed));
-    if (one.isAssigned() && one.lag > 0 && !since.rebalancing)
-      since.stalled[one.partition] =
-          committed == one.committed ? known.stalled.try_emplace(one.partition, now).first->second : now;
+    if (before != nullptr &&
+        isSameTopic(snapshot.topic(consumed.partition.topic), previous_.topic(consumed.partition.topic)))
+      committed = committedIn(*before, consumed.partition);
+    addKnown(finished, offsetDistance(committed, consumed.committed));
+    if (consumed.isAssigned() && consumed.lag > 0 && !progress.rebalancing)
+      progress.stalled[consumed.partition] =
+          committed == consumed.committed ? known.stalled.try_emplace(consumed.partition, now).first->second : now;
   }
-  group.rate = rateOf(since.meter, finished, group.isShareGroup() ? Millis(0) : RateMeter::kUsualPause, now);
-  return since;
+  group.rate = rateOf(progress.meter, finished, group.isShareGroup() ? Millis(0) : RateMeter::kUsualPause, now);
+  return progress;
 }
 
 void Analysis::complete(Snapshot& snapshot, TimePoint now) {
@@ -215,14 +217,14 @@ void Analysis::complete(Snapshot& snapshot, TimePoint now) {
     const auto added = completeTopic(topic, previous_.topic(topic.name), snapshot.nodes);
     topic.rate = rateOf(topicMeters_[topic.name], added, Millis(0), now);
   }
-  std::map<std::string, Since> conditions;
+  std::map<std::string, GroupProgress> progressByGroup;
   for (GroupStatus& group : snapshot.groups) {
     completeLag(group, snapshot);
-    const Since& since = conditions[group.id] = follow(group, snapshot, now);
-    explainMembership(group, now - since.rebalancing.value_or(now));
-    explainPartitions(group, snapshot, previous_, since.stalled, now);
+    const GroupProgress& progress = progressByGroup[group.id] = trackProgress(group, snapshot, now);
+    explainMembership(group, now - progress.rebalancing.value_or(now));
+    explainPartitions(group, snapshot, previous_, progress.stalled, now);
   }
-  since_ = std::move(conditions);
+  groupProgress_ = std::move(progressByGroup);
   previous_ = snapshot;
   previousAt_ = now;
 }

@@ -19,19 +19,19 @@ class Analysis {
 
  private:
   /// Since when every snapshot has shown a group in some condition, and its rate.
-  struct Since {
+  struct GroupProgress {
     std::optional<TimePoint> rebalancing = {};
     std::map<TopicPartition, TimePoint> stalled = {};
     std::optional<RateMeter> meter = {};
   };
 
-  Since follow(GroupStatus& group, const Snapshot& snapshot, TimePoint now);
+  GroupProgress trackProgress(GroupStatus& group, const Snapshot& snapshot, TimePoint now);
   std::optional<double> rateOf(std::optional<RateMeter>& meter, std::optional<double> records,
                                Duration shortestFirstStep, TimePoint now) const;
 
   Snapshot previous_;
   TimePoint previousAt_ = {};
-  std::map<std::string, Since> since_;
+  std::map<std::string, GroupProgress> groupProgress_;
   std::map<std::string, std::optional<RateMeter>> topicMeters_;
 };
 

@@ -181,12 +181,13 @@ class Inspector::State {
   void warn(std::string_view subject, const Error& error) {
     const std::string start = fmt::format("cannot read {}: ", subject);
     auto& all = snapshot_.warnings;
-    if (error && std::none_of(all.begin(), all.end(), [&](const std::string& one) { return one.starts_with(start); }))
+    if (error &&
+        std::none_of(all.begin(), all.end(), [&](const std::string& warning) { return warning.starts_with(start); }))
       all.push_back(start + causeText(error));
   }
   /// Runs start(node, items, options) for each node that responds, and then finish(node, call), which returns an error.
   template <class Item, class Start, class Finish>
-  void askEach(std::string_view subject, const ByNode<Item>& work, Start start, Finish finish) {
+  void queryNodes(std::string_view subject, const ByNode<Item>& work, Start start, Finish finish) {
     constexpr bool kIsForCoordinators = !std::is_same_v<Item, TopicPartition>;
     constexpr std::size_t kPerTimeout = kIsForCoordinators ? kNamesPerTimeout : kPartitionsPerTimeout;
     std::map<std::int32_t, std::pair<std::string, decltype(start(0, std::vector<Item>(), DescribeOptions()))>> calls;
@@ -224,7 +225,7 @@ class Inspector::State {
       if (position == Position::LogEnd) options.nodeId = node;
       return admin_.listOffsets(std::move(specs), std::move(options));
     };
-    askEach("some offsets", work, start, [&](std::int32_t node, const auto& result) {
+    queryNodes("some offsets", work, start, [&](std::int32_t node, const auto& result) {
       return forValues(result, [&](const TopicPartition& name, const ListedOffset& listed) {
         if (PartitionStatus* partition = snapshot_.partition(name); partition != nullptr && listed.offset >= 0)
           use(node, *partition, listed);
@@ -244,7 +245,7 @@ class Inspector::State {
 
   struct Coordinator {
     std::future<std::vector<GroupListing>> listing = {};  ///< may outlast a snapshot
-    std::optional<TimePoint> heardAt = {};
+    std::optional<TimePoint> respondedAt = {};
     bool isStalled = false;
   };
 
@@ -345,12 +346,14 @@ void Inspector::State::readConfigs(const Scope& scope) {
 
 /// Finds the groups with their coordinators. Returns why some may be missing.
 Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups) {
-  Error gap;
-  const auto missing = [&](std::string why) { gap = Error(ErrorCode::CoordinatorNotAvailable, std::move(why)); };
+  Error listingError;
+  const auto missing = [&](std::string why) {
+    listingError = Error(ErrorCode::CoordinatorNotAvailable, std::move(why));
+  };
   if (const TopicStatus* offsets = snapshot_.topic("__consumer_offsets"))
     for (const PartitionStatus& partition : offsets->partitions)
       if (!partition.leader) missing("a partition of __consumer_offsets has no leader");
-  std::vector<std::int32_t> asked;
+  std::vector<std::int32_t> queried;
   for (const std::int32_t node : nodes_.activeBrokers()) {  // if two claim a group, the newer metadata wins
     const std::string address = nodes_.addressOf(node);
     if (address.empty()) {
@@ -362,29 +365,31 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
       coordinator.isStalled = whenDone(std::exchange(coordinator.listing, {}), [](const auto&) {}).retriable();
     if (!coordinator.listing.valid())
       coordinator.listing = coordinatorAdmin_.listGroups({.timeout = longTimeout(timeout_), .address = address});
-    asked.push_back(node);
+    queried.push_back(node);
   }
   const TimePoint start = systemClock().now();
-  for (const std::int32_t node : asked) {
+  for (const std::int32_t node : queried) {
     Coordinator& coordinator = coordinators_[node];
-    coordinator.listing.wait_until(start +
-                                   (coordinator.isStalled ? kSecondChance : nodes_.allowance(coordinator.heardAt)));
+    coordinator.listing.wait_until(
+        start + (coordinator.isStalled ? kWaitAfterFailure : nodes_.responseTimeout(coordinator.respondedAt)));
     coordinator.isStalled = !hasResult(coordinator.listing);
     if (coordinator.isStalled) {
       missing(fmt::format("node {} has not listed its groups; it may be waiting for another replica", node));
       continue;
     }
     const Error error = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
-      coordinator.heardAt = start;
-      for (const GroupListing& one : listed) {
-        const bool hasLag = one.type == "Share" || one.isSimpleConsumerGroup() || one.protocol == "consumer";
-        if (hasLag && (!scope.groups || scope.groups->contains(one.groupId)))
-          groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .type = one.type, .coordinator = node});
+      coordinator.respondedAt = start;
+      for (const GroupListing& listing : listed) {
+        const bool hasLag =
+            listing.type == "Share" || listing.isSimpleConsumerGroup() || listing.protocol == "consumer";
+        if (hasLag && (!scope.groups || scope.groups->contains(listing.groupId)))
+          groups.try_emplace(listing.groupId,
+                             GroupStatus{.id = listing.groupId, .type = listing.type, .coordinator = node});
       }
     });
     if (error) missing(fmt::format("node {}: {}", node, causeText(error)));
   }
-  return gap;
+  return listingError;
 }
 
 void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups) {
@@ -394,7 +399,7 @@ void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups
     return std::pair{shareAdmin_.describeShareGroups(ids, options),
                      shareAdmin_.listShareGroupOffsets(withAllPartitions(ids), options)};
   };
-  askEach("some groups", shareWork, startShare, [&](std::int32_t, const auto& results) {
+  queryNodes("some groups", shareWork, startShare, [&](std::int32_t, const auto& results) {
     warn("some groups", fillGroups(groups, results, snapshot_));
     return Error();  // a timeout does not show that this node is stalled
   });
@@ -403,20 +408,20 @@ void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups
                      coordinatorAdmin_.listConsumerGroupOffsets(
                          withAllPartitions(ids), {.timeout = options.timeout, .address = options.address})};
   };
-  askEach("some groups", work, start,
-          [&](std::int32_t, const auto& results) { return fillGroups(groups, results, snapshot_); });
+  queryNodes("some groups", work, start,
+             [&](std::int32_t, const auto& results) { return fillGroups(groups, results, snapshot_); });
 }
 
 void Inspector::State::readGroups(const Scope& scope) {
   if (scope.groups && scope.groups->empty()) return;
   std::map<std::string, GroupStatus> groups;
-  const Error gap = listGroups(scope, groups);
+  const Error listingError = listGroups(scope, groups);
   describeGroups(groups);
   std::vector<std::string> unlisted;
   for (const std::string& id : scope.groups ? *scope.groups : knownGroups_)
     if (!groups.contains(id)) unlisted.push_back(id);
-  if (gap) {
-    for (const std::string& id : unlisted) failGroup(groups[id] = {.id = id}, gap);
+  if (listingError) {
+    for (const std::string& id : unlisted) failGroup(groups[id] = {.id = id}, listingError);
   } else if (scope.groups) {  // brokers do not list a group that the user may not see
     const auto described = coordinatorAdmin_.describeConsumerGroups(unlisted, optionsFor(nodes_.source(), 0));
     for (const auto& [id, result] : described.values)
@@ -424,8 +429,8 @@ void Inspector::State::readGroups(const Scope& scope) {
         failGroup(groups[id] = {.id = id}, error);
   }
   if (!scope.groups) {
-    warn("some groups", gap);
-    snapshot_.lacksGroups = static_cast<bool>(gap);
+    warn("some groups", listingError);
+    snapshot_.lacksGroups = static_cast<bool>(listingError);
     knownGroups_.clear();
     for (const auto& [id, group] : groups) knownGroups_.insert(id);
   }
@@ -435,7 +440,7 @@ void Inspector::State::readGroups(const Scope& scope) {
 void Inspector::State::readOffsets(const Scope& scope) {
   Scope::Names added = scope.replicasOf;
   for (const GroupStatus& group : snapshot_.groups)
-    for (const GroupPartition& one : group.partitions) added.insert(one.partition.topic);
+    for (const GroupPartition& consumed : group.partitions) added.insert(consumed.partition.topic);
   const auto work = byLeader([&](const TopicPartition& name, const PartitionStatus&) {
     return !scope.offsetsOf || scope.offsetsOf->contains(name.topic) || added.contains(name.topic);
   });
@@ -466,9 +471,9 @@ void Inspector::State::readReplicas(const Scope& scope) {
 void Inspector::State::readStableOffsets(const Scope& scope) {
   std::set<const PartitionStatus*> lagging;
   for (const GroupStatus& group : snapshot_.groups)
-    for (const GroupPartition& one : group.partitions)
-      if (const auto* partition = snapshot_.partition(one.partition);
-          partition && one.committed < partition->highWatermark)
+    for (const GroupPartition& consumed : group.partitions)
+      if (const auto* partition = snapshot_.partition(consumed.partition);
+          partition && consumed.committed < partition->highWatermark)
         lagging.insert(partition);
   const auto work = byLeader([&](const TopicPartition& name, const PartitionStatus& partition) {
     return partition.highWatermark && (lagging.contains(&partition) || scope.replicasOf.contains(name.topic));
@@ -487,7 +492,7 @@ void Inspector::State::readTransactions(const ByNode<TopicPartition>& blocked) {
   const auto start = [&](std::int32_t, const TopicPartitions& partitions, const DescribeOptions& options) {
     return admin_.describeProducers(partitions, {.timeout = options.timeout, .address = options.address});
   };
-  askEach("open transactions", blocked, start, [&](std::int32_t, const auto& result) {
+  queryNodes("open transactions", blocked, start, [&](std::int32_t, const auto& result) {
     return forValues(result, [&](const TopicPartition& name, const std::vector<ProducerState>& producers) {
       PartitionStatus* partition = snapshot_.partition(name);
       for (const ProducerState& producer : producers) {
@@ -508,15 +513,15 @@ void Inspector::State::nameTransactions(std::map<std::int64_t, OpenTransaction>&
   const auto list = [&](std::int32_t, const std::vector<std::int64_t>& ids, const DescribeOptions& options) {
     return coordinatorAdmin_.listTransactions({.producerIds = ids}, options);
   };
-  askEach("open transactions", producers, list, [&](std::int32_t node, auto& result) {
+  queryNodes("open transactions", producers, list, [&](std::int32_t node, auto& result) {
     return whenDone(result, [&](const std::vector<TransactionListing>& listed) {
-      for (const TransactionListing& one : listed) names[node].push_back(one.transactionalId);
+      for (const TransactionListing& listing : listed) names[node].push_back(listing.transactionalId);
     });
   });
   const auto describe = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
     return coordinatorAdmin_.describeTransactions(ids, options);
   };
-  askEach("open transactions", names, describe, [&](std::int32_t, const auto& result) {
+  queryNodes("open transactions", names, describe, [&](std::int32_t, const auto& result) {
     return forValues(result, [&](const std::string& id, const TransactionDescription& description) {
       OpenTransaction& open = byProducer[description.producerId];
       open.transactionalId = id;

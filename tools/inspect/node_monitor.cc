@@ -18,7 +18,7 @@ constexpr Millis kIdleConnection{60'000};
 /// More than one broker is asked for the quorum, because any of them may be cut off.
 constexpr std::size_t kQuorumProbes = 3;
 
-Error silence() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
+Error noResponseError() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
 
 /// Futures offer no way to wait for the first of several.
 template <class Condition>
@@ -47,7 +47,7 @@ Millis longTimeout(Millis timeout) noexcept { return std::max(3 * timeout, Milli
 NodeMonitor::NodeMonitor(Admin& admin, std::vector<std::string> bootstrap, Millis timeout)
     : admin_(admin), bootstrap_(std::move(bootstrap)), timeout_(timeout) {}
 
-bool NodeMonitor::Link::collect() {
+bool NodeMonitor::Endpoint::collect() {
   if (!clusterProbe.valid()) return true;
   if (!hasResult(clusterProbe) || !hasResult(featuresProbe)) return false;
   error = whenDone(std::exchange(clusterProbe, {}), [&](ClusterDescription found) { cluster = std::move(found); });
@@ -55,29 +55,30 @@ bool NodeMonitor::Link::collect() {
   // On KRaft, the features' epoch is the broker's position in the metadata log.
   error =
       whenDone(featuresProbe, [&](const auto& found) { metadataOffset = found.finalizedFeaturesEpoch.value_or(-1); });
-  heardAt = probedAt;
+  respondedAt = probedAt;
   return true;
 }
 
 void NodeMonitor::probe(const std::string& address) {
-  Link& link = links_[address];
-  if (!link.collect()) return;
-  link.probedAt = systemClock().now();
-  link.clusterProbe = admin_.describeCluster({.timeout = longTimeout(timeout_), .address = address});
-  link.featuresProbe = admin_.describeFeatures({.timeout = longTimeout(timeout_), .address = address});
+  Endpoint& endpoint = endpoints_[address];
+  if (!endpoint.collect()) return;
+  endpoint.probedAt = systemClock().now();
+  endpoint.clusterProbe = admin_.describeCluster({.timeout = longTimeout(timeout_), .address = address});
+  endpoint.featuresProbe = admin_.describeFeatures({.timeout = longTimeout(timeout_), .address = address});
 }
 
-Duration NodeMonitor::allowance(std::optional<TimePoint> heardAt) const {
-  return timeout_ + (heardAt && systemClock().now() - *heardAt < kIdleConnection ? Duration() : 2 * setupTime_);
+Duration NodeMonitor::responseTimeout(std::optional<TimePoint> respondedAt) const {
+  return timeout_ + (respondedAt && systemClock().now() - *respondedAt < kIdleConnection ? Duration() : 2 * setupTime_);
 }
 
 void NodeMonitor::awaitBrokers() {
   for (const auto& [id, broker] : brokers_) {
-    Link& link = links_.at(broker.address);
-    pollUntil(link.probedAt + (link.error ? kSecondChance : allowance(link.heardAt)), [&] { return link.collect(); });
-    if (!link.collect() && !link.error) link.error = silence();
-    if (link.responds() && link.cluster.clusterId != clusterId_)
-      link.error = Error(ErrorCode::InconsistentClusterId, "the address now belongs to another cluster");
+    Endpoint& endpoint = endpoints_.at(broker.address);
+    pollUntil(endpoint.probedAt + (endpoint.error ? kWaitAfterFailure : responseTimeout(endpoint.respondedAt)),
+              [&] { return endpoint.collect(); });
+    if (!endpoint.collect() && !endpoint.error) endpoint.error = noResponseError();
+    if (endpoint.responds() && endpoint.cluster.clusterId != clusterId_)
+      endpoint.error = Error(ErrorCode::InconsistentClusterId, "the address now belongs to another cluster");
   }
 }
 
@@ -85,29 +86,29 @@ void NodeMonitor::awaitBrokers() {
 bool NodeMonitor::bootstrap() {
   const TimePoint start = systemClock().now();
   for (const std::string& address : bootstrap_) {
-    Link& link = links_[address];
-    if (link.error.code() == ErrorCode::InconsistentClusterId) link.error = {};
+    Endpoint& endpoint = endpoints_[address];
+    if (endpoint.error.code() == ErrorCode::InconsistentClusterId) endpoint.error = {};
     probe(address);
   }
   source_.clear();
   pollUntil(start + longTimeout(timeout_), [&] {
     bool isWaiting = false;
     for (const std::string& address : bootstrap_) {
-      Link& link = links_.at(address);
-      if (!link.collect())
-        isWaiting |= !link.error || systemClock().now() < start + kSecondChance;
-      else if (link.responds())
+      Endpoint& endpoint = endpoints_.at(address);
+      if (!endpoint.collect())
+        isWaiting |= !endpoint.error || systemClock().now() < start + kWaitAfterFailure;
+      else if (endpoint.responds())
         source_ = address;
     }
     return !source_.empty() || !isWaiting;
   });
   if (source_.empty()) {
     for (const std::string& address : bootstrap_)
-      if (Error& error = links_.at(address).error; !error) error = silence();
+      if (Error& error = endpoints_.at(address).error; !error) error = noResponseError();
     return false;
   }
   setupTime_ = std::max(setupTime_, systemClock().now() - start);
-  if (const std::string& id = links_.at(source_).cluster.clusterId; id != clusterId_) {
+  if (const std::string& id = endpoints_.at(source_).cluster.clusterId; id != clusterId_) {
     clusterId_ = id;
     brokers_.clear();
     quorum_ = {};
@@ -118,37 +119,38 @@ bool NodeMonitor::bootstrap() {
 
 /// Changes the source only for newer metadata, so the view never goes back while the source responds.
 bool NodeMonitor::chooseSource() {
-  const auto rank = [&](const std::string& at) { return std::pair(links_.at(at).metadataOffset, at == source_); };
+  const auto rank = [&](const std::string& at) { return std::pair(endpoints_.at(at).metadataOffset, at == source_); };
   std::string best;
   for (const auto& [id, broker] : brokers_)
-    if (links_.at(broker.address).responds() && (best.empty() || rank(broker.address) > rank(best)))
+    if (endpoints_.at(broker.address).responds() && (best.empty() || rank(broker.address) > rank(best)))
       best = broker.address;
   if (!best.empty()) source_ = best;
   return !best.empty();
 }
 
 /// Reads the source's list of brokers. Returns true if it has new addresses, and probes those.
-bool NodeMonitor::learnBrokers() {
-  std::vector<Node> nodes = links_.at(source_).cluster.nodes;  // before Kafka 4.0, there is no list of fenced brokers
+bool NodeMonitor::updateBrokers() {
+  std::vector<Node> nodes =
+      endpoints_.at(source_).cluster.nodes;  // before Kafka 4.0, there is no list of fenced brokers
   report(source_,
          whenDone(admin_.describeCluster({.timeout = timeout_, .includeFencedBrokers = true, .address = source_}),
                   [&](ClusterDescription cluster) { nodes = std::move(cluster.nodes); }));
   for (auto& [id, broker] : brokers_) broker.isActive = broker.isListed = false;
-  bool hasNews = false;
+  bool hasNewAddresses = false;
   for (const Node& node : nodes) {
     const Broker broker{
         .address = joinAddress(node.host, node.port), .rack = node.rack, .isActive = !node.isFenced, .isListed = true};
     if (std::exchange(brokers_[node.id], broker).address == broker.address) continue;
     probe(broker.address);
-    hasNews = true;
+    hasNewAddresses = true;
   }
-  return hasNews;
+  return hasNewAddresses;
 }
 
 std::string NodeMonitor::failure() const {
   std::vector<std::string> causes;
   for (const std::string& address : bootstrap_) {
-    const Error& error = links_.at(address).error;
+    const Error& error = endpoints_.at(address).error;
     if (error.fatal()) return causeText(error);  // a failed login matters more than a node that is down
     causes.push_back(address + ": " + causeAt(address, error));
   }
@@ -160,7 +162,7 @@ std::string NodeMonitor::refresh() {
   awaitBrokers();
   if (!chooseSource() && !bootstrap()) return failure();
   // A new broker may have newer metadata, which may list further brokers.
-  for (int round = 0; round < 3 && learnBrokers(); ++round) {
+  for (int round = 0; round < 3 && updateBrokers(); ++round) {
     awaitBrokers();
     const std::string previous = source_;
     if (!chooseSource() || source_ == previous) break;
@@ -171,9 +173,9 @@ std::string NodeMonitor::refresh() {
 /// Takes the results of the quorum probes. Returns true if one names a current leader.
 bool NodeMonitor::collectQuorum() {
   bool isFound = false;
-  for (auto& [address, link] : links_) {
-    if (!hasResult(link.quorumProbe)) continue;
-    const Error error = whenDone(std::exchange(link.quorumProbe, {}), [&](QuorumInfo quorum) {
+  for (auto& [address, endpoint] : endpoints_) {
+    if (!hasResult(endpoint.quorumProbe)) continue;
+    const Error error = whenDone(std::exchange(endpoint.quorumProbe, {}), [&](QuorumInfo quorum) {
       if (quorum.leaderId < 0 || quorum.leaderEpoch < quorum_.leaderEpoch) return;
       quorum_ = std::move(quorum);
       isFound = true;
@@ -186,34 +188,35 @@ bool NodeMonitor::collectQuorum() {
 
 std::string NodeMonitor::refreshQuorum() {
   collectQuorum();
-  std::set<Link*> asked{&links_.at(source_)};
+  std::set<Endpoint*> queried{&endpoints_.at(source_)};
   for (const std::int32_t id : activeBrokers())
-    if (asked.size() < kQuorumProbes && !addressOf(id).empty()) asked.insert(&links_.at(addressOf(id)));
-  for (auto& [address, link] : links_)
-    if (asked.contains(&link) && !link.quorumProbe.valid())
-      link.quorumProbe = admin_.describeMetadataQuorum({.timeout = longTimeout(timeout_), .address = address});
+    if (queried.size() < kQuorumProbes && !addressOf(id).empty()) queried.insert(&endpoints_.at(addressOf(id)));
+  for (auto& [address, endpoint] : endpoints_)
+    if (queried.contains(&endpoint) && !endpoint.quorumProbe.valid())
+      endpoint.quorumProbe = admin_.describeMetadataQuorum({.timeout = longTimeout(timeout_), .address = address});
   bool isFound = false;
   // A silent controller has already cost one timeout, but the brokers may still reach it.
   const bool isSilent = brokers_.contains(quorum_.leaderId) && addressOf(quorum_.leaderId).empty();
-  const Duration wait = isSilent ? timeout_ / 4 + setupTime_ : allowance(quorumHeardAt_);
-  pollUntil(systemClock().now() + (quorumError_ ? kSecondChance : wait), [&] {
+  const Duration wait = isSilent ? timeout_ / 4 + setupTime_ : responseTimeout(quorumRespondedAt_);
+  pollUntil(systemClock().now() + (quorumError_ ? kWaitAfterFailure : wait), [&] {
     isFound = collectQuorum();
-    return isFound || std::none_of(asked.begin(), asked.end(), [](Link* link) { return link->quorumProbe.valid(); });
+    return isFound || std::none_of(queried.begin(), queried.end(),
+                                   [](Endpoint* endpoint) { return endpoint->quorumProbe.valid(); });
   });
   if (isFound) {
-    quorumHeardAt_ = systemClock().now();
+    quorumRespondedAt_ = systemClock().now();
     return {};
   }
   // With ZooKeeper there is no quorum, but the brokers name the real controller. With KRaft they name any broker.
   const bool hasQuorum = quorumError_.code() != ErrorCode::UnsupportedVersion;
-  if (const auto& controller = links_.at(source_).cluster.controller; !hasQuorum && controller) {
+  if (const auto& controller = endpoints_.at(source_).cluster.controller; !hasQuorum && controller) {
     quorum_ = {};
     quorum_.leaderId = controller->id;
     quorumError_ = {};
     return {};
   }
   if (!quorumError_) {
-    quorumError_ = silence();
+    quorumError_ = noResponseError();
     quorum_.leaderEpoch = -1;  // a cluster that is formatted again restarts its epochs
   }
   return quorumError_.retriable() || !hasQuorum
@@ -223,21 +226,23 @@ std::string NodeMonitor::refreshQuorum() {
 
 std::string NodeMonitor::addressOf(std::int32_t node) const {
   const auto at = brokers_.find(node);
-  return at != brokers_.end() && links_.at(at->second.address).responds() ? at->second.address : "";
+  return at != brokers_.end() && endpoints_.at(at->second.address).responds() ? at->second.address : "";
 }
 
 std::vector<std::int32_t> NodeMonitor::activeBrokers() const {
   std::vector<std::int32_t> ids;
   for (const auto& [id, broker] : brokers_)
     if (broker.isActive) ids.push_back(id);
-  const auto rank = [&](std::int32_t id) { return std::pair(links_.at(brokers_.at(id).address).metadataOffset, id); };
+  const auto rank = [&](std::int32_t id) {
+    return std::pair(endpoints_.at(brokers_.at(id).address).metadataOffset, id);
+  };
   std::sort(ids.begin(), ids.end(), [&](std::int32_t a, std::int32_t b) { return rank(a) > rank(b); });
   return ids;
 }
 
 void NodeMonitor::report(const std::string& address, const Error& error) {
   if (error.code() == ErrorCode::RequestTimedOut || error.code() == ErrorCode::NetworkException)
-    links_.at(address).error = error;
+    endpoints_.at(address).error = error;
 }
 
 void NodeMonitor::describe(Snapshot& snapshot) {
@@ -250,17 +255,17 @@ void NodeMonitor::describe(Snapshot& snapshot) {
     }
   }
   for (const auto& voter : quorum_.voters) nodes[voter.replicaId].isVoter = true;
-  std::erase_if(brokers_, [&](const auto& one) { return !one.second.isListed && !nodes.contains(one.first); });
+  std::erase_if(brokers_, [&](const auto& entry) { return !entry.second.isListed && !nodes.contains(entry.first); });
   for (const auto& [id, broker] : brokers_) {
     NodeStatus& node = nodes[id];
-    const Link& link = links_.at(broker.address);
+    const Endpoint& endpoint = endpoints_.at(broker.address);
     node.address = broker.address;
     node.rack = broker.rack;
-    node.state = !broker.isActive ? State::Down : link.responds() ? State::Up : State::Unreachable;
-    if (link.error) node.error = causeAt(broker.address, link.error);
+    node.state = !broker.isActive ? State::Down : endpoint.responds() ? State::Up : State::Unreachable;
+    if (endpoint.error) node.error = causeAt(broker.address, endpoint.error);
     const bool isBootstrap = std::find(bootstrap_.begin(), bootstrap_.end(), broker.address) != bootstrap_.end();
-    if (broker.isActive && !link.heardAt && !isBootstrap && client::suggestsWrongAddress(link.error))
-      node.error = client::explainAdvertised(source_, broker.address, link.error);
+    if (broker.isActive && !endpoint.respondedAt && !isBootstrap && client::suggestsWrongAddress(endpoint.error))
+      node.error = client::explainAdvertised(source_, broker.address, endpoint.error);
   }
   for (auto& [id, node] : nodes) {
     node.id = id;

@@ -15,7 +15,7 @@
 namespace klamm::tools::inspect {
 
 /// How long to wait for a node whose previous probe failed.
-inline constexpr Millis kSecondChance{30};
+inline constexpr Millis kWaitAfterFailure{30};
 
 template <class T>
 bool hasResult(const std::future<T>& future) {
@@ -61,20 +61,20 @@ class NodeMonitor {
   /// Avoids an address until its next successful probe, if the error means that it did not respond.
   void report(const std::string& address, const Error& error);
   /// Returns how long to wait for a response on a connection, which may have to be set up first.
-  [[nodiscard]] Duration allowance(std::optional<TimePoint> heardAt) const;
+  [[nodiscard]] Duration responseTimeout(std::optional<TimePoint> respondedAt) const;
 
  private:
-  struct Link {
+  struct Endpoint {
     std::future<ClusterDescription> clusterProbe = {};
     std::future<FeatureMetadata> featuresProbe = {};
     std::future<QuorumInfo> quorumProbe = {};
     TimePoint probedAt = {};
-    std::optional<TimePoint> heardAt = {};
+    std::optional<TimePoint> respondedAt = {};
     Error error = {};
     ClusterDescription cluster = {};
     std::int64_t metadataOffset = -1;
 
-    [[nodiscard]] bool responds() const { return heardAt && !error; }
+    [[nodiscard]] bool responds() const { return respondedAt && !error; }
     /// Takes the probe's result. Returns false if it is still pending.
     bool collect();
   };
@@ -89,7 +89,7 @@ class NodeMonitor {
   void awaitBrokers();
   bool bootstrap();
   bool chooseSource();
-  bool learnBrokers();
+  bool updateBrokers();
   bool collectQuorum();
   [[nodiscard]] std::string failure() const;
 
@@ -97,13 +97,13 @@ class NodeMonitor {
   std::vector<std::string> bootstrap_;
   Millis timeout_;
   Duration setupTime_ = {};  ///< how long the first connection took
-  std::map<std::string, Link> links_;
+  std::map<std::string, Endpoint> endpoints_;
   std::map<std::int32_t, Broker> brokers_;
   std::string source_;
   std::string clusterId_;
   QuorumInfo quorum_;  ///< the newest that any node has reported
   Error quorumError_;
-  std::optional<TimePoint> quorumHeardAt_;
+  std::optional<TimePoint> quorumRespondedAt_;
 };
 
 }  // namespace klamm::tools::inspect

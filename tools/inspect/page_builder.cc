@@ -15,7 +15,7 @@ constexpr std::size_t kGrowthWithoutRecords = 4;
 
 /// Includes an overhead, so that byte limits also bound records and headers that are empty.
 template <class Record>
-std::size_t weightOf(const Record& record) {
+std::size_t accountedBytes(const Record& record) {
   const auto sizeOf = [](const auto& field) { return field ? field->size() : 0; };
   std::size_t bytes = 8 + sizeOf(record.key) + sizeOf(record.value);
   for (const auto& [key, value] : record.headers) bytes += 64 + key.size() + sizeOf(value);
@@ -43,7 +43,7 @@ FoundRecord storedCopy(const RecordView& record) {
 PageBuilder::PageBuilder(const Search& search, const RecordFilter& filter, const OffsetRanges& ranges)
     : search_(search), filter_(filter) {
   for (const auto& [partition, range] : ranges) {
-    Scan& scan = scans_[partition];
+    PartitionScan& scan = scans_[partition];
     scan.first = scan.next = search.isBackward ? range.end : range.begin;
     scan.last = search.isBackward ? range.begin : range.end;
   }
@@ -72,7 +72,7 @@ OffsetRanges PageBuilder::nextWindows() {
   const std::int64_t firstWidth = scans_.size() > kManyPartitions ? 2 : 1;
   OffsetRanges ranges;
   for (const auto& [rank, partition] : open) {
-    Scan& scan = scans_.at(partition);
+    PartitionScan& scan = scans_.at(partition);
     if (scan.width == 0) scan.width = firstWidth;
     const std::int64_t width = std::min(scan.width, std::abs(scan.last - scan.next));
     const std::int64_t begin = search_.isBackward ? scan.next - width : scan.next;
@@ -83,14 +83,14 @@ OffsetRanges PageBuilder::nextWindows() {
 
 bool PageBuilder::add(const RecordView& record) {
   Window& window = windows_.at(record.partition);
-  const std::size_t bytes = weightOf(record);
+  const std::size_t bytes = accountedBytes(record);
   window.bytes += bytes;
   page_.scannedBytes += static_cast<std::int64_t>(bytes);
   ++page_.scannedRecords;
   if (!search_.isBackward || !window.farTimestamp) window.farTimestamp = record.timestamp;
   if (search_.isBackward) {
     if (filter_.matches(record)) hold(window, record);
-  } else if (Scan& scan = scans_.at(record.partition); !scan.isCutOff) {
+  } else if (PartitionScan& scan = scans_.at(record.partition); !scan.isCutOff) {
     scan.next = record.offset + 1;
     hasAdvanced_ = true;
     if (filter_.matches(record)) offer(storedCopy(record));
@@ -101,21 +101,21 @@ bool PageBuilder::add(const RecordView& record) {
 /// Shrinks the window if it holds too much. It never loses its last offset, so the search always advances.
 void PageBuilder::hold(Window& window, const RecordView& record) {
   auto& matches = window.matches;
-  heldBytes_ += weightOf(matches.emplace_back(storedCopy(record)));
+  heldBytes_ += accountedBytes(matches.emplace_back(storedCopy(record)));
   while (!matches.empty() && matches.front().offset + 1 < window.range.end &&
          (matches.size() > search_.maxRecords || heldBytes_ > search_.maxResultBytes)) {
     window.range.begin = matches.front().offset + 1;
     window.farTimestamp = matches.front().timestamp;
-    heldBytes_ -= weightOf(matches.front());
+    heldBytes_ -= accountedBytes(matches.front());
     matches.pop_front();
   }
 }
 
 void PageBuilder::finishWindow(std::int32_t partition) {
   Window& window = windows_.at(partition);
-  Scan& scan = scans_.at(partition);
+  PartitionScan& scan = scans_.at(partition);
   for (; !window.matches.empty(); window.matches.pop_back()) {
-    heldBytes_ -= weightOf(window.matches.back());
+    heldBytes_ -= accountedBytes(window.matches.back());
     if (!scan.isCutOff) offer(std::move(window.matches.back()));
   }
   if (!scan.isCutOff) scan.next = search_.isBackward ? window.range.begin : window.range.end;
@@ -131,17 +131,17 @@ void PageBuilder::offer(FoundRecord record) {
   std::int64_t& time = scans_.at(record.partition).time;
   time = std::max(time, directed(record.timestamp));
   const Rank rank{time, directed(record.partition), directed(record.offset)};
-  resultBytes_ += weightOf(record);
+  resultBytes_ += accountedBytes(record);
   records_.emplace(rank, std::move(record));
   while (records_.size() > 1) {
     const auto worst = std::prev(records_.end());
     const bool isPastCutoff = cutoff_ && worst->first > *cutoff_;
     if (!isPastCutoff && records_.size() <= search_.maxRecords && resultBytes_ <= search_.maxResultBytes) break;
     if (!isPastCutoff) cutoff_ = worst->first;
-    Scan& scan = scans_.at(worst->second.partition);
+    PartitionScan& scan = scans_.at(worst->second.partition);
     scan.next = worst->second.offset + (search_.isBackward ? 1 : 0);
     scan.isCutOff = true;
-    resultBytes_ -= weightOf(worst->second);
+    resultBytes_ -= accountedBytes(worst->second);
     records_.erase(worst);
   }
   if (records_.size() == search_.maxRecords) cutoff_ = records_.rbegin()->first;

@@ -40,7 +40,7 @@ class PageBuilder {
   /// Time, partition and offset, each inverted in a backward search. The lowest rank comes first on the page.
   using Rank = std::tuple<std::int64_t, std::int64_t, std::int64_t>;
 
-  struct Scan {
+  struct PartitionScan {
     std::int64_t first = 0;
     std::int64_t next = 0;  ///< every match between `first` and here is in records_
     std::int64_t last = 0;
@@ -65,7 +65,7 @@ class PageBuilder {
 
   const Search& search_;
   const RecordFilter& filter_;
-  std::map<std::int32_t, Scan> scans_;
+  std::map<std::int32_t, PartitionScan> scans_;
   std::map<std::int32_t, Window> windows_;
   std::map<Rank, FoundRecord> records_;
   std::optional<Rank> cutoff_;  ///< no higher rank fits on the page

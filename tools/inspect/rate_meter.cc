@@ -12,7 +12,7 @@ constexpr std::size_t kFewestSteps = 5;
 /// A longer pause separates two flows. Some applications commit once a minute.
 constexpr Millis kLongestPause{65'000};
 
-bool isOverdue(Duration silence, Duration pause) { return silence > pause + pause / 4 + Millis(2000); }
+bool isOverdue(Duration idleTime, Duration pause) { return idleTime > pause + pause / 4 + Millis(2000); }
 
 double recordsPerSecond(double records, Duration span) { return records / std::chrono::duration<double>(span).count(); }
 
@@ -45,10 +45,10 @@ double RateMeter::add(double records, TimePoint now) {
   }
   sampledAt_ = now;
   if (steps_.empty()) return 0;
-  const Duration silence = now - steps_.back().at;
+  const Duration idleTime = now - steps_.back().at;
   if (steps_.size() == 1)
-    return isOverdue(silence, kUsualPause) ? 0 : recordsPerSecond(steps_[0].records, std::max(firstStep_, silence));
-  if (isOverdue(silence, longestPause())) return 0;
+    return isOverdue(idleTime, kUsualPause) ? 0 : recordsPerSecond(steps_[0].records, std::max(firstStep_, idleTime));
+  if (isOverdue(idleTime, longestPause())) return 0;
   double sum = 0;
   for (std::size_t i = 1; i < steps_.size(); ++i) sum += steps_[i].records;
   const Duration span = steps_.back().at - steps_.front().at;

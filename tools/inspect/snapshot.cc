@@ -10,7 +10,7 @@ namespace {
 
 template <class Item, class Field, class Key>
 const Item* findSorted(const std::vector<Item>& items, Field Item::* field, const Key& key) {
-  const auto at = std::partition_point(items.begin(), items.end(), [&](const Item& one) { return one.*field < key; });
+  const auto at = std::partition_point(items.begin(), items.end(), [&](const Item& item) { return item.*field < key; });
   return at != items.end() && (*at).*field == key ? &*at : nullptr;
 }
 

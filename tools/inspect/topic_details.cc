@@ -15,7 +15,7 @@ namespace {
 
 constexpr Millis kDetailsLifetime{5000};
 /// Each subject takes a request, and hosted registries limit the rate of those.
-constexpr Millis kRestPerSubject{200};
+constexpr Millis kDelayPerSubject{200};
 
 std::string formatNameOf(SchemaType type) {
   if (type == SchemaType::Avro) return "Avro";
@@ -63,7 +63,7 @@ void TopicDetails::addTo(Snapshot& snapshot, Millis wait) {
   if (!snapshot.error.empty()) return;
   const TimePoint now = systemClock().now();
   connect(snapshot);
-  std::vector<const Disk*> started;
+  std::vector<const BrokerDisk*> started;
   for (auto& [node, disk] : disks_) {
     if (disk.read.valid() || now < disk.dueAt) continue;
     disk.read = admin_->describeLogDirs({node}, {.timeout = timeout_}).values.at(node);
@@ -73,7 +73,7 @@ void TopicDetails::addTo(Snapshot& snapshot, Millis wait) {
     startSchemas(snapshot);
     schemasRead_.wait_until(now + wait);
   }
-  for (const Disk* disk : started) disk->read.wait_until(now + wait);
+  for (const BrokerDisk* disk : started) disk->read.wait_until(now + wait);
   addSizes(snapshot);
   addSchemas(snapshot);
 }
@@ -81,7 +81,7 @@ void TopicDetails::addTo(Snapshot& snapshot, Millis wait) {
 /// Replaces the client when the brokers change, so that it never asks a silent one for metadata.
 void TopicDetails::connect(const Snapshot& snapshot) {
   std::vector<std::string> addresses;
-  std::map<std::int32_t, Disk> disks;
+  std::map<std::int32_t, BrokerDisk> disks;
   for (const NodeStatus& node : snapshot.nodes) {
     if (node.state != NodeStatus::State::Up) continue;
     addresses.push_back(node.address);
@@ -106,14 +106,14 @@ void TopicDetails::startSchemas(const Snapshot& snapshot) {
 void TopicDetails::addSizes(Snapshot& snapshot) {
   Error error;
   for (auto& entry : disks_) {
-    Disk& disk = entry.second;
+    BrokerDisk& disk = entry.second;
     if (disk.read.valid() && disk.read.wait_for(Millis(0)) == std::future_status::ready) {
       disk.topics.clear();
       disk.dueAt = systemClock().now() + kDetailsLifetime;
       disk.error = whenDone(std::exchange(disk.read, {}), [&](const auto& directories) {
         for (const auto& [path, directory] : directories) {
           for (const auto& [partition, replica] : directory.replicaInfos) {
-            Usage& usage = disk.topics[partition.topic];
+            DiskUsage& usage = disk.topics[partition.topic];
             usage.bytes += static_cast<std::uint64_t>(std::max<std::int64_t>(replica.size, 0));
             if (!replica.isFuture) ++usage.replicas;
           }
@@ -140,7 +140,7 @@ void TopicDetails::addSchemas(Snapshot& snapshot) {
   if (hasResult(schemasRead_)) {
     subjects_.clear();
     registryError_ = whenDone(std::exchange(schemasRead_, {}), [&](Subjects found) { subjects_ = std::move(found); });
-    schemasDueAt_ = systemClock().now() + kDetailsLifetime + kRestPerSubject * std::ssize(subjects_);
+    schemasDueAt_ = systemClock().now() + kDetailsLifetime + kDelayPerSubject * std::ssize(subjects_);
   }
   if (registryError_) snapshot.warnings.push_back("cannot read the schemas of topics: " + causeText(registryError_));
   for (TopicStatus& topic : snapshot.topics) {

@@ -29,14 +29,14 @@ class TopicDetails {
   void addTo(Snapshot& snapshot, Millis wait);
 
  private:
-  struct Usage {
+  struct DiskUsage {
     std::uint64_t bytes = 0;
     std::size_t replicas = 0;
   };
-  struct Disk {
+  struct BrokerDisk {
     std::shared_future<std::map<std::string, LogDirDescription>> read = {};
     TimePoint dueAt = {};
-    std::map<std::string, Usage> topics = {};
+    std::map<std::string, DiskUsage> topics = {};
     Error error = {};
   };
   using Subjects = std::map<std::string, TopicSchema>;
@@ -50,7 +50,7 @@ class TopicDetails {
   const Millis timeout_;
   std::optional<Admin> admin_;
   std::string connectedTo_;
-  std::map<std::int32_t, Disk> disks_;  ///< of the brokers that are up
+  std::map<std::int32_t, BrokerDisk> disks_;  ///< of the brokers that are up
   schemas::Registry registry_;
   std::future<Subjects> schemasRead_;
   TimePoint schemasDueAt_ = {};

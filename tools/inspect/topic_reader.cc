@@ -16,7 +16,7 @@ constexpr Millis kCheckInterval{200};
 
 /// Returns how long to wait for a cluster that has not responded at all.
 Millis timeLeft(const ReadTimeouts& timeouts) {
-  if (timeouts.deadline == ReadClock::time_point::max()) return timeouts.silence;
+  if (timeouts.deadline == ReadClock::time_point::max()) return timeouts.idleTime;
   return std::max(Millis(1), std::chrono::ceil<Millis>(timeouts.deadline - ReadClock::now()));
 }
 
@@ -105,11 +105,11 @@ struct LeaderLookups {
       consumer.endOffsetsAsync(partitions, lastStable.callback(partitions.size()), timeout);
       return false;
     }
-    const auto hasCursor = [&](const TopicPartition& one) { return search.from.contains(one.partition); };
+    const auto hasCursor = [&](const TopicPartition& name) { return search.from.contains(name.partition); };
     const auto starts = [&](OffsetLookup& lookup, std::optional<std::int64_t> time) {
       if (!time || lookup.isStarted()) return false;
       ViewConsumer::Offsets times;
-      for (const TopicPartition& one : partitions) times[one] = std::max<std::int64_t>(*time, 0);
+      for (const TopicPartition& name : partitions) times[name] = std::max<std::int64_t>(*time, 0);
       consumer.offsetsForTimesAsync(times, lookup.callback(partitions.size()), timeout);
       return true;
     };
@@ -168,20 +168,20 @@ class RangeReader {
   /// Returns false if the deadline or the callback has stopped it.
   bool read(OffsetRanges ranges, const ReadTimeouts& timeouts) {
     open_ = std::move(ranges);
-    std::erase_if(open_, [](const auto& one) { return one.second.begin >= one.second.end; });
+    std::erase_if(open_, [](const auto& entry) { return entry.second.begin >= entry.second.end; });
     TopicPartitions partitions;
     for (const auto& [partition, range] : open_) partitions.push_back({topic_, partition});
     consumer_.assign(partitions);
     for (const auto& [partition, range] : open_) consumer_.seek({topic_, partition}, range.begin);
     consumer_.resume(partitions);
     // Only time in poll() counts as silence. The callback may block on a pipe, and the process may be suspended.
-    for (Millis silence{0}; !open_.empty() && silence < timeouts.silence;) {
+    for (Millis idleTime{0}; !open_.empty() && idleTime < timeouts.idleTime;) {
       if (ReadClock::now() >= timeouts.deadline) return false;
       const Millis wait = std::min(kCheckInterval, timeLeft(timeouts));
       const auto records = consumer_.poll(wait);
       if (!deliver(records)) return false;
       const OffsetMap positions = records.nextOffsets();
-      silence = positions.empty() ? silence + wait : Millis(0);
+      idleTime = positions.empty() ? idleTime + wait : Millis(0);
       advance(positions.empty() ? idlePositions() : positions);
     }
     for (const auto& [partition, range] : open_) plan_.failures[partition] = "the leader sent no records in time";
@@ -301,7 +301,7 @@ ReadPlan TopicReader::plan(const Search& search, const ReadTimeouts& timeouts) {
       }
       at->second.addTo(result, search);
       at = open.erase(at);
-      giveUpAt = std::min(timeouts.deadline, ReadClock::now() + timeouts.silence);
+      giveUpAt = std::min(timeouts.deadline, ReadClock::now() + timeouts.idleTime);
     }
     if (!open.empty() && ReadClock::now() < checkAt) continue;
     // The leaders came from the consumer's cache, which the lookups have refreshed since.
@@ -313,8 +313,8 @@ ReadPlan TopicReader::plan(const Search& search, const ReadTimeouts& timeouts) {
     open = lookupsByLeader(search, leaders, result);
   }
   for (const auto& [leader, lookups] : open) {
-    for (const TopicPartition& one : lookups.partitions)
-      result.failures[one.partition] =
+    for (const TopicPartition& name : lookups.partitions)
+      result.failures[name.partition] =
           leader < 0 ? "there is no leader" : fmt::format("node {} does not respond", leader);
   }
   return result;

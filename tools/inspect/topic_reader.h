@@ -18,7 +18,7 @@ using ViewConsumer = Consumer<std::string_view, std::string_view>;
 [[nodiscard]] Config pagingConfig(const Config& config);
 
 struct ReadTimeouts {
-  Millis silence{0};  ///< gives up on the remaining partitions after this long without a response
+  Millis idleTime{0};  ///< gives up on the remaining partitions after this long without a response
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
 };
 

@@ -91,7 +91,7 @@ bool BrokerProber::openTransport(Probe& probe) {
 
 bool BrokerProber::fetchBrokers(Probe& probe) {
   client::NetworkClient& network = client_->network();
-  network.learn({{.id = probe.link, .host = probe.address.host, .port = probe.address.port}});
+  network.learn({{.id = probe.connectionId, .host = probe.address.host, .port = probe.address.port}});
   const auto response = call<protocol::MetadataRequest>(probe, [](std::int16_t) {
     protocol::MetadataRequest request;
     request.topics.emplace();
@@ -103,7 +103,7 @@ bool BrokerProber::fetchBrokers(Probe& probe) {
     return true;
   }
   probe.error = response.error();
-  const auto version = network.version(probe.link, protocol::ApiKey::Metadata);
+  const auto version = network.version(probe.connectionId, protocol::ApiKey::Metadata);
   // With TLS 1.3, the broker rejects a client's certificate only after the handshake.
   if (probe.error.code() == ErrorCode::TlsFailed)
     probe.reached = ProbeStep::Tls;
@@ -115,7 +115,7 @@ bool BrokerProber::fetchBrokers(Probe& probe) {
 /// No response names the broker that sent it, but two requests fail if they are meant for another one. ApiVersions does
 /// so since Kafka 4.4. DescribeConfigs always does, but needs a permission.
 std::optional<bool> BrokerProber::isNode(const Probe& probe, std::int32_t id) {
-  const auto version = client_->network().version(probe.link, protocol::ApiKey::ApiVersions);
+  const auto version = client_->network().version(probe.connectionId, protocol::ApiKey::ApiVersions);
   if (version && *version && protocol::versions::api_versions_request::kClusterId.contains(**version)) {
     const auto response = call<protocol::ApiVersionsRequest>(probe, [id, cluster = probe.clusterId](std::int16_t) {
       protocol::ApiVersionsRequest request = client::apiVersionsRequest();

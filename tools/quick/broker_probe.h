@@ -23,7 +23,7 @@ enum class ProbeStep : std::uint8_t { Dns, Tcp, Proxy, Tls, Kafka, Login, Node, 
 /// What a probe found at one address. Threading: value type.
 struct Probe {
   net::Endpoint address = {};
-  client::NodeId link = 0;                         ///< the id for further requests to this address
+  client::NodeId connectionId = 0;                 ///< the id for further requests to this address
   std::optional<std::int32_t> advertisedFor = {};  ///< not set for a bootstrap address
   ProbeStep reached = ProbeStep::Dns;              ///< the step that failed, or Done
   Error error = {};
@@ -57,7 +57,7 @@ class BrokerProber {
     // The first request also waits for the connection and the login, whose errors say more than a timeout.
     const bool isFirst = probe.reached < ProbeStep::Node;
     client_->network().sendBuilt<Request>(
-        probe.link, client::Channel::General,
+        probe.connectionId, client::Channel::General,
         [build = std::move(build)](std::int16_t version) -> Result<Request> { return build(version); },
         {.timeout = isFirst ? 4 * timeout_ : timeout_, .maxVersion = maxVersion},
         [promise](Response result) { promise->set_value(std::move(result)); });

@@ -37,7 +37,7 @@ constexpr Option kDoctorOptions[] = {
 
 constexpr const char* kStepNames[] = {"DNS", "TCP", "PROXY", "TLS", "KAFKA", "LOGIN", "NODE"};
 constexpr std::size_t kParallelProbes = 64;
-constexpr std::size_t kMostBrokers = 1000;
+constexpr std::size_t kMaxBrokers = 1000;
 constexpr std::int64_t kMillisPerDay = kSecondsPerDay * 1000;
 constexpr std::int64_t kDaysToRenew = 14;
 /// Stands for the authorized operations if a broker does not list them.
@@ -72,13 +72,13 @@ class Doctor {
   bool checkBrokers() {
     for (const net::Endpoint& address : prober_.settings().bootstrap) add({.address = address});
     runFrom(0);
-    const auto working = std::find_if(probes_.begin(), probes_.end(), [](const Probe& one) { return !one.error; });
+    const auto working = std::find_if(probes_.begin(), probes_.end(), [](const Probe& probe) { return !probe.error; });
     const bool hasSource = working != probes_.end();
     if (hasSource) {
       source_ = *working;
       probeAdvertised();
     }
-    for (Probe& probe : probes_) judge(probe);
+    for (Probe& probe : probes_) reportProbe(probe);
     return hasSource;
   }
 
@@ -100,7 +100,7 @@ class Doctor {
       return;
     }
     addPermissions("cluster", operationsText(response->clusterAuthorizedOperations));
-    if (topic && !response->topics.empty()) judgeTopic(*topic, response->topics.front(), needsRead);
+    if (topic && !response->topics.empty()) reportTopic(*topic, response->topics.front(), needsRead);
   }
 
   /// Asks every broker, because FindCoordinator would create __consumer_offsets.
@@ -144,7 +144,7 @@ class Doctor {
 
  private:
   void add(Probe probe) {
-    probe.link = client::kFirstDirectNode - static_cast<client::NodeId>(probes_.size());
+    probe.connectionId = client::kFirstDirectNode - static_cast<client::NodeId>(probes_.size());
     probes_.push_back(std::move(probe));
   }
 
@@ -160,9 +160,9 @@ class Doctor {
   void probeAdvertised() {
     std::vector<Node>& brokers = source_.brokers;
     std::sort(brokers.begin(), brokers.end(), [](const Node& a, const Node& b) { return a.id < b.id; });
-    if (brokers.size() > kMostBrokers) {
-      addWarning(fmt::format("only {} of the {} brokers were checked", kMostBrokers, brokers.size()));
-      brokers.resize(kMostBrokers);
+    if (brokers.size() > kMaxBrokers) {
+      addWarning(fmt::format("only {} of the {} brokers were checked", kMaxBrokers, brokers.size()));
+      brokers.resize(kMaxBrokers);
     }
     const std::size_t first = probes_.size();
     for (const Node& broker : brokers)
@@ -173,7 +173,7 @@ class Doctor {
       addError(warning);
   }
 
-  void judge(Probe& probe) {
+  void reportProbe(Probe& probe) {
     const std::string address = probe.address.toString();
     if (const std::string why = probe.error ? explain(probe) : wrongBroker(probe); !why.empty()) {
       if (!probe.error) probe.reached = ProbeStep::Node;
@@ -219,7 +219,7 @@ class Doctor {
   }
 
   template <class Topic>
-  void judgeTopic(const std::string& name, const Topic& topic, bool needsRead) {
+  void reportTopic(const std::string& name, const Topic& topic, bool needsRead) {
     const std::string resource = fmt::format("topic '{}'", name);
     if (topic.errorCode == ErrorCode::UnknownTopicOrPartition) {
       addError(resource + " does not exist: check its name, or create it with klamm topics --create");

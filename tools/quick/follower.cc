@@ -10,23 +10,23 @@ constexpr Millis kPartitionCheckInterval{1000};
 
 }  // namespace
 
-Follower::Follower(const Config& config, inspect::Search search, const inspect::Cursor& start, std::int32_t partitions,
-                   std::int64_t startedAt)
+LiveReader::LiveReader(const Config& config, inspect::Search search, const inspect::Cursor& start,
+                       std::int32_t partitions, std::int64_t startedAt)
     : reader_(config),
       consumer_(reader_.consumer(search.isReadCommitted)),
       search_(std::move(search)),
       startedAt_(startedAt) {
   assign(start.empty() ? partitions : std::max(partitions, start.rbegin()->first + 1));
-  for (const TopicPartition& one : consumer_.assignment()) {
-    const auto offset = start.find(one.partition);
-    consumer_.seek(one, offset != start.end() ? offset->second : 0);
+  for (const TopicPartition& name : consumer_.assignment()) {
+    const auto offset = start.find(name.partition);
+    consumer_.seek(name, offset != start.end() ? offset->second : 0);
     if (offset != start.end()) continue;
-    paused_.insert(one.partition);
-    consumer_.pause({one});
+    paused_.insert(name.partition);
+    consumer_.pause({name});
   }
 }
 
-void Follower::assign(std::int32_t partitions) {
+void LiveReader::assign(std::int32_t partitions) {
   TopicPartitions selected;
   for (std::int32_t partition = 0; partition < partitions; ++partition)
     if (search_.partition.value_or(partition) == partition) selected.push_back({search_.topic, partition});
@@ -34,7 +34,7 @@ void Follower::assign(std::int32_t partitions) {
   partitions_ = partitions;
 }
 
-void Follower::poll(const inspect::TopicReader::OnRecord& onRecord) {
+void LiveReader::poll(const inspect::TopicReader::OnRecord& onRecord) {
   for (const auto& record : consumer_.poll(Millis(250)))
     if (!isBeforeStart(record) && !onRecord(record)) return;
   if (systemClock().now() < checkAt_) return;
@@ -46,7 +46,7 @@ void Follower::poll(const inspect::TopicReader::OnRecord& onRecord) {
 }
 
 /// Reading begins before the requested start if that is past the end, or within an open transaction.
-bool Follower::isBeforeStart(const inspect::RecordView& record) {
+bool LiveReader::isBeforeStart(const inspect::RecordView& record) {
   if (started_.contains(record.partition)) return false;
   const auto offset = search_.from.find(record.partition);
   if (record.timestamp < search_.since || (offset != search_.from.end() && record.offset < offset->second)) return true;
@@ -54,11 +54,11 @@ bool Follower::isBeforeStart(const inspect::RecordView& record) {
   return false;
 }
 
-void Follower::checkPartitions() {
+void LiveReader::checkPartitions() {
   const auto infos = consumer_.partitionsFor(search_.topic, kPartitionCheckInterval);
   // A broker with old metadata may report fewer. Dropping a partition for a while would repeat its records.
   if (std::ssize(infos) > partitions_) assign(static_cast<std::int32_t>(infos.size()));
-  if (std::ranges::none_of(infos, [this](const auto& one) { return one.leader && paused_.contains(one.partition); }))
+  if (std::ranges::none_of(infos, [this](const auto& info) { return info.leader && paused_.contains(info.partition); }))
     return;
   inspect::Search forward = search_;
   if (std::exchange(forward.isBackward, false)) forward.since = startedAt_;

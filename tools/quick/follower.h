@@ -9,12 +9,12 @@
 namespace klamm::tools {
 
 /// New partitions and a recreated topic start at their beginning. Threading: one thread.
-class Follower {
+class LiveReader {
  public:
   /// `start` lacks the partitions that could not be read. They start where `search` says once they are back, which for
   /// the last N records is the time `startedAt`, in milliseconds since 1970.
-  Follower(const Config& config, inspect::Search search, const inspect::Cursor& start, std::int32_t partitions,
-           std::int64_t startedAt);
+  LiveReader(const Config& config, inspect::Search search, const inspect::Cursor& start, std::int32_t partitions,
+             std::int64_t startedAt);
 
   /// Waits briefly, and passes on the records that have arrived.
   void poll(const inspect::TopicReader::OnRecord& onRecord);

@@ -122,7 +122,9 @@ std::size_t countTopKeys(std::string_view object) {
 }
 
 void readJsonHeaders(const nlohmann::json& json, inspect::FoundRecord& record) {
-  const auto isPair = [](const auto& one) { return one.is_array() && one.size() == 2 && !one.front().is_null(); };
+  const auto isPair = [](const auto& header) {
+    return header.is_array() && header.size() == 2 && !header.front().is_null();
+  };
   if (json.is_object() || !std::all_of(json.begin(), json.end(), isPair))
     throw std::invalid_argument(R"(the headers must be a list of pairs, such as [["trace","7"]])");
   for (const auto& pair : json)
@@ -175,7 +177,7 @@ JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded, bool dr
   }
   if (dropsKey)
     std::erase_if(record.headers,
-                  [](const auto& one) { return one.first == serdes::schemaHeaderName(SerializationRole::Key); });
+                  [](const auto& header) { return header.first == serdes::schemaHeaderName(SerializationRole::Key); });
   if (encoded.key) refuseEncoded(json, "key", schemas::RawField::of(record, SerializationRole::Key));
   if (encoded.value) refuseEncoded(json, "value", schemas::RawField::of(record, SerializationRole::Value));
   return record;

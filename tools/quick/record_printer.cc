@@ -237,18 +237,19 @@ template <class Record>
 void RecordPrinter::addRecord(const Record& record) {
   if (layout_.kind == RecordLayout::Kind::Json) return addJson(record);
   if (layout_.kind == RecordLayout::Kind::Columns) return addColumns(record);
-  for (const Piece& piece : pieces_) {
+  for (const FormatPiece& piece : pieces_) {
     append(piece.text);
     if (piece.letter != 0) addLetter(piece.letter, record);
   }
 }
 
 bool RecordPrinter::printsKeys() const {
-  return layout_.kind != RecordLayout::Kind::Format ||
-         std::ranges::any_of(pieces_, [](const Piece& piece) { return piece.letter == 'k' || piece.letter == 'K'; });
+  return layout_.kind != RecordLayout::Kind::Format || std::ranges::any_of(pieces_, [](const FormatPiece& piece) {
+           return piece.letter == 'k' || piece.letter == 'K';
+         });
 }
 
-void RecordPrinter::makeRoomFor(const inspect::FoundRecord& record, schemas::Decoder* decoder) {
+void RecordPrinter::widenColumnsFor(const inspect::FoundRecord& record, schemas::Decoder* decoder) {
   if (layout_.kind != RecordLayout::Kind::Columns) return;
   schemas::DecodedField key;
   if (decoder != nullptr) key = decoder->decode(schemas::RawField::of(record, SerializationRole::Key));

@@ -24,7 +24,7 @@ class RecordPrinter {
   RecordPrinter(std::string topic, RecordLayout layout);
 
   /// Widens the columns for a record that will be added later. `decoder` may be null.
-  void makeRoomFor(const inspect::FoundRecord& record, schemas::Decoder* decoder);
+  void widenColumnsFor(const inspect::FoundRecord& record, schemas::Decoder* decoder);
   void add(const inspect::RecordView& record);
   void add(const inspect::FoundRecord& record);
   void add(const inspect::RecordView& record, const schemas::DecodedRecord& decoded);
@@ -37,7 +37,7 @@ class RecordPrinter {
  private:
   using Field = std::optional<std::string_view>;
   /// Literal text, followed by a field unless `letter` is 0.
-  struct Piece {
+  struct FormatPiece {
     std::string text;
     char letter = 0;
   };
@@ -61,7 +61,7 @@ class RecordPrinter {
 
   std::string topic_;
   RecordLayout layout_;
-  std::vector<Piece> pieces_;
+  std::vector<FormatPiece> pieces_;
   std::string jsonPrefix_;
   std::vector<char> buffer_ = std::vector<char>(4096);
   std::size_t size_ = 0;

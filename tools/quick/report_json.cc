@@ -24,14 +24,14 @@ ReportJson orNull(const std::optional<inspect::TopicSchema>& schema) {
 std::string asciiOf(const ReportJson& value) { return value.dump(-1, ' ', true, ReportJson::error_handler_t::replace); }
 
 /// Writes an object piece by piece, because a tree of all partitions would take several times the snapshot's memory.
-class OpenObject {
+class JsonObjectWriter {
  public:
-  OpenObject(Output& out, const ReportJson& fields) : out_(out) {
+  JsonObjectWriter(Output& out, const ReportJson& fields) : out_(out) {
     std::string text = asciiOf(fields);
     text.pop_back();
     out_.write(text);
   }
-  ~OpenObject() { out_.write("}"); }
+  ~JsonObjectWriter() { out_.write("}"); }
 
   template <class Item, class Write>
   void addList(const std::string& name, const std::vector<Item>& items, Write write) {
@@ -75,26 +75,26 @@ void writePartition(Output& out, const inspect::PartitionStatus& partition) {
 }
 
 void writeTopic(Output& out, const inspect::TopicStatus& topic) {
-  OpenObject object(out, {{"name", topic.name},
-                          {"id", orNull(topic.id)},
-                          {"internal", topic.isInternal},
-                          {"health", toString(topic.health)},
-                          {"records", orNull(topic.records)},
-                          {"size", topic.isSizePartial ? ReportJson() : orNull(topic.size)},
-                          {"keySchema", orNull(topic.keySchema)},
-                          {"valueSchema", orNull(topic.valueSchema)},
-                          {"rate", orNull(topic.rate)}});
+  JsonObjectWriter object(out, {{"name", topic.name},
+                                {"id", orNull(topic.id)},
+                                {"internal", topic.isInternal},
+                                {"health", toString(topic.health)},
+                                {"records", orNull(topic.records)},
+                                {"size", topic.isSizePartial ? ReportJson() : orNull(topic.size)},
+                                {"keySchema", orNull(topic.keySchema)},
+                                {"valueSchema", orNull(topic.valueSchema)},
+                                {"rate", orNull(topic.rate)}});
   object.addList("partitions", topic.partitions, writePartition);
 }
 
 void writeGroup(Output& out, const inspect::GroupStatus& group) {
-  OpenObject object(out, {{"id", group.id},
-                          {"type", orNull(group.type)},
-                          {"state", orNull(group.state)},
-                          {"error", orNull(group.error)},
-                          {"coordinator", orNull(group.coordinator)},
-                          {"lag", orNull(group.lag)},
-                          {"rate", orNull(group.rate)}});
+  JsonObjectWriter object(out, {{"id", group.id},
+                                {"type", orNull(group.type)},
+                                {"state", orNull(group.state)},
+                                {"error", orNull(group.error)},
+                                {"coordinator", orNull(group.coordinator)},
+                                {"lag", orNull(group.lag)},
+                                {"rate", orNull(group.rate)}});
   object.addList("findings", group.findings, [](Output& to, const inspect::Finding& finding) {
     to.write(asciiOf({{"kind", finding.kind}, {"text", finding.text}}));
   });
@@ -104,15 +104,15 @@ void writeGroup(Output& out, const inspect::GroupStatus& group) {
                       {"client", member.clientId},
                       {"host", member.host}}));
   });
-  object.addList("partitions", group.partitions, [&](Output& to, const inspect::GroupPartition& one) {
+  object.addList("partitions", group.partitions, [&](Output& to, const inspect::GroupPartition& consumed) {
     std::vector<std::string> members;
-    members.reserve(one.members.size());
-    for (const std::size_t index : one.members) members.push_back(group.members[index].memberId);
-    ReportJson row{{"topic", one.partition.topic},
-                   {"partition", one.partition.partition},
-                   {"committed", orNull(one.committed)},
-                   {"end", orNull(one.highWatermark)},
-                   {"lag", orNull(one.lag)},
+    members.reserve(consumed.members.size());
+    for (const std::size_t index : consumed.members) members.push_back(group.members[index].memberId);
+    ReportJson row{{"topic", consumed.partition.topic},
+                   {"partition", consumed.partition.partition},
+                   {"committed", orNull(consumed.committed)},
+                   {"end", orNull(consumed.highWatermark)},
+                   {"lag", orNull(consumed.lag)},
                    {"member", orNull(members.empty() || group.isShareGroup() ? "" : members.back())}};
     if (group.isShareGroup()) row["members"] = members;
     to.write(asciiOf(row));
@@ -120,13 +120,13 @@ void writeGroup(Output& out, const inspect::GroupStatus& group) {
 }
 
 void writeSnapshot(Output& out, const inspect::Snapshot& snapshot, bool hasOnlyGroups) {
-  OpenObject object(out,
-                    {{"timestamp", std::chrono::duration_cast<Millis>(snapshot.takenAt.time_since_epoch()).count()},
-                     {"error", orNull(snapshot.error)},
-                     {"warnings", snapshot.warnings},
-                     {"lacksGroups", snapshot.lacksGroups},
-                     {"cluster", orNull(snapshot.clusterId)},
-                     {"controller", orNull(snapshot.controller)}});
+  JsonObjectWriter object(
+      out, {{"timestamp", std::chrono::duration_cast<Millis>(snapshot.takenAt.time_since_epoch()).count()},
+            {"error", orNull(snapshot.error)},
+            {"warnings", snapshot.warnings},
+            {"lacksGroups", snapshot.lacksGroups},
+            {"cluster", orNull(snapshot.clusterId)},
+            {"controller", orNull(snapshot.controller)}});
   if (!hasOnlyGroups) {
     object.addList("nodes", snapshot.nodes, writeNode);
     object.addList("topics", snapshot.topics, writeTopic);

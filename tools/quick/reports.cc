@@ -123,7 +123,7 @@ Block nodeTable(const Snapshot& snapshot, const ReportOptions& options) {
   const auto styleOf = [&](const NodeStatus& node) { return kStyles[static_cast<std::size_t>(node.state)]; };
   Block table = tableOf("lll-lrr", "NODE,STATE,ADDRESS,RACK,ROLES,LEADERS,REPLICAS");
   for (const NodeStatus* node :
-       ranked(snapshot.nodes, [&](const NodeStatus& one) { return styleOf(one) == Style::Red; })) {
+       ranked(snapshot.nodes, [&](const NodeStatus& status) { return styleOf(status) == Style::Red; })) {
     std::vector<std::string> roles;
     if (node->isBroker) roles.emplace_back("broker");
     const bool isController = node->id == snapshot.controller;
@@ -139,8 +139,8 @@ Block nodeTable(const Snapshot& snapshot, const ReportOptions& options) {
 Block topicTable(const Snapshot& snapshot, const ReportOptions& options) {
   Block table = tableOf(options.hasRates ? "lrrrrrl-" : "lrrrr-l-",
                         "TOPIC,PARTITIONS,REPLICAS,RECORDS,SIZE,RECORDS/S,HEALTH,SCHEMA");
-  const auto rank = [](const TopicStatus& one) {
-    return std::tuple(one.health, !one.isInternal, one.rate.value_or(0));
+  const auto rank = [](const TopicStatus& status) {
+    return std::tuple(status.health, !status.isInternal, status.rate.value_or(0));
   };
   for (const TopicStatus* topic : ranked(snapshot.topics, rank)) {
     if (topic->isInternal && !options.hasInternalTopics && topic->health == Health::Healthy) continue;
@@ -167,7 +167,7 @@ Row unhealthyRow(const TopicStatus& topic, const PartitionStatus& partition) {
 
 Block unhealthyTable(const Snapshot& snapshot) {
   Block table = tableOf("llrll", "PARTITION,HEALTH,LEADER,REPLICAS,ISR");
-  const auto topics = ranked(snapshot.topics, [](const TopicStatus& one) { return !one.isInternal; });
+  const auto topics = ranked(snapshot.topics, [](const TopicStatus& status) { return !status.isInternal; });
   for (const Health health : {Health::Offline, Health::LeaderUnreachable, Health::UnderMinIsr, Health::UnderReplicated})
     for (const TopicStatus* topic : topics)
       for (const PartitionStatus& partition : topic->partitions)
@@ -177,7 +177,7 @@ Block unhealthyTable(const Snapshot& snapshot) {
 
 std::vector<const GroupStatus*> groupsByLag(const Snapshot& snapshot) {
   return ranked(snapshot.groups,
-                [](const GroupStatus& one) { return std::pair(!one.lag && !one.findings.empty(), one.lag); });
+                [](const GroupStatus& group) { return std::pair(!group.lag && !group.findings.empty(), group.lag); });
 }
 
 Block groupTable(const Snapshot& snapshot, const ReportOptions& options) {
@@ -212,12 +212,13 @@ Block lagTable(const GroupStatus& group, const ReportOptions& options) {
   Block table =
       tableOf(group.members.empty() ? "lrrrr--" : "lrrrrll",
               fmt::format("TOPIC,PARTITION,{},END,LAG,MEMBER,HOST", group.isShareGroup() ? "START" : "COMMITTED"));
-  for (const GroupPartition* one : ranked(group.partitions, [](const GroupPartition& read) { return read.lag != 0; })) {
-    table.rows.push_back({textCell(one->partition.topic), numberCell(one->partition.partition),
-                          numberCell(one->committed, options), numberCell(one->highWatermark, options),
-                          numberCell(one->lag, options, Style::Yellow), textCell(""), textCell("")});
-    for (std::size_t i = 0; i < one->members.size(); ++i) {
-      const MemberDescription& member = group.members[one->members[i]];
+  for (const GroupPartition* consumed :
+       ranked(group.partitions, [](const GroupPartition& read) { return read.lag != 0; })) {
+    table.rows.push_back({textCell(consumed->partition.topic), numberCell(consumed->partition.partition),
+                          numberCell(consumed->committed, options), numberCell(consumed->highWatermark, options),
+                          numberCell(consumed->lag, options, Style::Yellow), textCell(""), textCell("")});
+    for (std::size_t i = 0; i < consumed->members.size(); ++i) {
+      const MemberDescription& member = group.members[consumed->members[i]];
       Row& row = i == 0 ? table.rows.back() : table.rows.emplace_back(table.columns.size());
       row[row.size() - 2] = textCell(inspect::memberName(member));
       row.back() = textCell(member.host.substr(member.host.starts_with('/') ? 1 : 0));

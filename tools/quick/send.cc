@@ -194,7 +194,7 @@ class SendReport {
   void add(const RecordMetadata& record) {
     const std::lock_guard lock(mutex_);
     ++sent_;
-    Written& written = partitions_[record.partition];
+    WrittenOffsets& written = partitions_[record.partition];
     if (written.records++ == 0) written.firstOffset = record.offset;
     written.lastOffset = record.offset;
   }
@@ -231,7 +231,7 @@ class SendReport {
 
  private:
   static constexpr std::uint64_t kMaxShown = 10;
-  struct Written {
+  struct WrittenOffsets {
     std::uint64_t records = 0;
     std::int64_t firstOffset = -1;
     std::int64_t lastOffset = -1;
@@ -242,7 +242,7 @@ class SendReport {
   platform::Event failure_;
   std::mutex mutex_;
   std::uint64_t sent_ = 0;
-  std::map<std::int32_t, Written> partitions_;
+  std::map<std::int32_t, WrittenOffsets> partitions_;
 };
 
 Config sendConfig(const Arguments& arguments, const PropertyMap& properties, Millis timeout) {
@@ -287,9 +287,9 @@ std::string failureText(const Error& error) {
   return fmt::format("not acknowledged{}: {}", isUncertain ? ", but it may still be stored" : "", error.message());
 }
 
-/// `words` are the topic and the values. With `grower`, the topic gets the partitions that the records name.
+/// `words` are the topic and the values. With `partitionAdmin`, the topic gets the partitions that the records name.
 void sendInputs(SendProducer& producer, const std::vector<std::string>& words, SendParser& parser, SendReport& report,
-                const StopSignal& stop, std::optional<Admin>& grower) {
+                const StopSignal& stop, std::optional<Admin>& partitionAdmin) {
   const std::string& topic = words.front();
   if (words.size() == 1 && isTerminal(0)) say("Type one record per line, and end with Ctrl-D.");
   LineReader lines(standardInput(stop, false, report.failureDescriptor()),
@@ -305,8 +305,8 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
       if (parser.skips(*input)) continue;
       const SendProducer::Record record = parser.parse(topic, *input);
       if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
-      if (record.partition >= partitions && grower && record.partition < kMaxGrownPartitions)
-        grower->createPartitions({{topic, {partitions = *record.partition + 1}}}).all.get();
+      if (record.partition >= partitions && partitionAdmin && record.partition < kMaxGrownPartitions)
+        partitionAdmin->createPartitions({{topic, {partitions = *record.partition + 1}}}).all.get();
       if (record.partition >= partitions)
         throw std::invalid_argument(
             fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
@@ -337,22 +337,22 @@ int runSend(const Arguments& arguments) {
   if (parser.hasSchema() || (properties.contains(schemas::kRegistryUrl) && !arguments.has("raw")))
     parser.useRegistry(properties, words.front(), findTopic);
   findTopic();
-  std::optional<Admin> grower;
+  std::optional<Admin> partitionAdmin;
   if (*isNewTopic && parser.keepsPartitions()) {
     say("It gets more partitions if the records need them.");
-    grower.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
+    partitionAdmin.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
   }
 
   SendReport report(words.size() > 1 ? "value" : "line");
   SendProducer producer(config);
   const StopSignal stop;
   const auto sendAll = [&] {
-    sendInputs(producer, words, parser, report, stop, grower);
+    sendInputs(producer, words, parser, report, stop, partitionAdmin);
     producer.close();
   };
   runUntilStopped(stop, sendAll, [&] {
     parser.cancel();
-    if (grower) grower->close(Millis(0));
+    if (partitionAdmin) partitionAdmin->close(Millis(0));
     producer.close(kTimeoutAfterSignal);
   });
   print(arguments.has("json") ? report.json(words.front()) : report.text(words.front()));

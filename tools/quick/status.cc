@@ -94,9 +94,9 @@ bool printBlocks(Blocks blocks, const Canvas& canvas) {
 }
 
 /// Runs one of the three commands. Threading: one thread.
-class Viewer {
+class SnapshotViewer {
  public:
-  Viewer(std::string_view command, const Arguments& arguments)
+  SnapshotViewer(std::string_view command, const Arguments& arguments)
       : arguments_(arguments),
         isLag_(command == "lag"),
         properties_(quickProperties(arguments, fmt::format("klamm-{}", command))),
@@ -133,10 +133,10 @@ class Viewer {
     if (count && *count < 1) throw UsageError("--count must be 1 or more");
     const StopSignal stop;
     std::optional<FullScreen> screen;
-    const auto goesOn = [&] { return stop.stopped() == 0 && (!screen || screen->handleEvents()); };
+    const auto shouldContinue = [&] { return stop.stopped() == 0 && (!screen || screen->handleEvents()); };
     TimePoint due = systemClock().now();
     for (std::int64_t n = 0; n != count; ++n) {
-      auto snapshot = takeAt(due, goesOn);
+      auto snapshot = takeAt(due, shouldContinue);
       if (!snapshot) break;
       if (n == 0 && !snapshot->error.empty()) throw std::runtime_error(snapshot->error);
       if (details_) details_->addTo(*snapshot, inspect::TopicDetails::kBriefWait);
@@ -163,19 +163,20 @@ class Viewer {
   inspect::Snapshot take() {
     inspect::Snapshot snapshot = inspector_.take(scope_);
     if (isLag_)
-      std::erase_if(snapshot.warnings, [](const auto& one) { return one.starts_with(inspect::kNoControllerWarning); });
+      std::erase_if(snapshot.warnings,
+                    [](const auto& warning) { return warning.starts_with(inspect::kNoControllerWarning); });
     return snapshot;
   }
 
-  /// Returns nullopt as soon as goesOn() is false, even while a node is silent.
-  std::optional<inspect::Snapshot> takeAt(TimePoint due, const std::function<bool()>& goesOn) {
+  /// Returns nullopt as soon as shouldContinue() is false, even while a node is silent.
+  std::optional<inspect::Snapshot> takeAt(TimePoint due, const std::function<bool()>& shouldContinue) {
     do {
       std::this_thread::sleep_until(std::min(due, systemClock().now() + kReactionTime));
-      if (!goesOn()) return std::nullopt;
+      if (!shouldContinue()) return std::nullopt;
     } while (systemClock().now() < due);
     auto taken = std::async(std::launch::async, [this] { return take(); });
     while (taken.wait_for(kReactionTime) != std::future_status::ready) {
-      if (goesOn()) continue;
+      if (shouldContinue()) continue;
       inspector_.close();
       return std::nullopt;
     }
@@ -211,7 +212,7 @@ class Viewer {
 int runViewer(std::string_view command, const Arguments& arguments) {
   if (arguments.words().size() > (command == "lag" ? 1U : 0U))
     throw UsageError("unexpected argument " + arguments.quoted(arguments.words().back()));
-  Viewer viewer(command, arguments);
+  SnapshotViewer viewer(command, arguments);
   const bool refreshes =
       command == "top" || arguments.has("watch") || arguments.has("interval") || arguments.has("count");
   return refreshes ? viewer.watch() : viewer.showOnce();

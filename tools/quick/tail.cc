@@ -259,7 +259,8 @@ class TopicTail {
   }
 
   void stream(inspect::ReadPlan& plan) {
-    if (wantsMore()) streams_.readAll(search_, plan, {search_.timeout}, [this](const auto& one) { return take(one); });
+    if (wantsMore())
+      streams_.readAll(search_, plan, {search_.timeout}, [this](const auto& record) { return take(record); });
   }
 
   /// Returns an empty string if the topic is missing, or if the cluster has no topic ids.
@@ -291,11 +292,11 @@ class TopicTail {
       rest.from[record.partition] = record.offset + 1;
       return ended.contains(record.partition) || take(record);
     };
-    for (Follower follower(streamConfig_, search_, start, partitions, startedAt); !isOver(systemClock().wallMillis());
-         flush()) {
+    for (LiveReader liveReader(streamConfig_, search_, start, partitions, startedAt);
+         !isOver(systemClock().wallMillis()); flush()) {
       if (!wantsMore() || isOutputClosed()) return;
       if (decoder_) decoder_->expectNewRecords();
-      follower.poll(takeUntil);
+      liveReader.poll(takeUntil);
     }
     // The follower may still lag when the time has passed.
     inspect::ReadPlan plan = streams_.plan(rest, {search_.timeout});
@@ -310,9 +311,10 @@ class TopicTail {
     inspect::Search search = search_;
     inspect::Page page;
     std::size_t found = 0;
-    while (found < search_.maxRecords && !std::all_of(
-                                             plan.ranges.begin(), plan.ranges.end(),
-                                             [](const auto& one) { return one.second.begin == one.second.end; })) {
+    while (found < search_.maxRecords &&
+           !std::all_of(
+               plan.ranges.begin(), plan.ranges.end(),
+               [](const auto& entry) { return entry.second.begin == entry.second.end; })) {
       search.maxRecords = std::min(search_.maxRecords - found, kMaxSorted);
       page = pages_.readPage(search, filter_, plan, {search_.timeout});
       found += page.records.size();
@@ -320,12 +322,12 @@ class TopicTail {
     if (const std::string problem = decoder_ ? decoder_->takeProblem() : ""; !problem.empty())
       notes_.push_back("warning: some of the searched records were not decoded: " + problem);
     if (found > page.records.size() ||
-        std::ranges::any_of(page.records, [](auto& one) { return one.omittedHeaders > 0; })) {
+        std::ranges::any_of(page.records, [](auto& record) { return record.omittedHeaders > 0; })) {
       for (auto& [partition, range] : plan.ranges) range = {range.end, ends.at(partition)};
       stream(plan);
       return;
     }
-    for (const auto& record : page.records) printer_.makeRoomFor(record, decoder_.get());
+    for (const auto& record : page.records) printer_.widenColumnsFor(record, decoder_.get());
     for (; !page.records.empty(); page.records.pop_back()) {
       const inspect::FoundRecord& record = page.records.back();
       decoder_ ? printer_.add(record, decode(record)) : add(record);

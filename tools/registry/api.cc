@@ -80,9 +80,10 @@ std::optional<PathValues> match(const Route& route, std::span<const std::string>
 }
 
 std::pair<const Route*, PathValues> routeOf(const http::Request& request) {
-  if (http::isFromOtherOrigin(request)) throw Refusal(Code::Forbidden, "Requests from other web sites are not allowed");
+  if (http::isFromOtherOrigin(request))
+    throw ApiError(Code::Forbidden, "Requests from other web sites are not allowed");
   if (request.segments.size() > 1 && request.segments[0] == "contexts")
-    throw Refusal(Code::NotPermitted, "This registry does not support contexts");
+    throw ApiError(Code::NotPermitted, "This registry does not support contexts");
   const std::string header = request.header("content-type");
   const std::string type = lowerCase(trimmed(header.substr(0, header.find(';'))));
   std::string methods;
@@ -91,11 +92,11 @@ std::pair<const Route*, PathValues> routeOf(const http::Request& request) {
     if (values) methods.append(methods.empty() ? "" : " or ").append(route.method);
     if (!values || route.method != request.method) continue;
     if (!request.body.empty() && !type.empty() && std::ranges::count(kContentTypes, type) == 0)
-      throw Refusal(Code::WrongContentType, "Send the header 'Content-Type: application/json'");
+      throw ApiError(Code::WrongContentType, "Send the header 'Content-Type: application/json'");
     return {&route, *values};
   }
-  if (methods.empty()) throw Refusal(Code::UnknownPath, "This registry has no such path");
-  throw Refusal(Code::WrongMethod, "This path needs the method " + methods);
+  if (methods.empty()) throw ApiError(Code::UnknownPath, "This registry has no such path");
+  throw ApiError(Code::WrongMethod, "This path needs the method " + methods);
 }
 
 std::string contentTypeFor(const http::Request& request) {
@@ -106,15 +107,15 @@ std::string contentTypeFor(const http::Request& request) {
 
 }  // namespace
 
-Outcome respond(const State& state, const http::Request& request) {
+ApiResult respond(const State& state, const http::Request& request) {
   try {
     const auto [route, path] = routeOf(request);
     RequestHandler handler(state, request, path);
     const Json body = (handler.*route->endpoint)();
     return {{200, body.is_string() ? body.get<std::string>() : textOf(body), contentTypeFor(request)},
             handler.record()};
-  } catch (const Refusal& refusal) {
-    return {errorResponse(refusal.code, refusal.what())};
+  } catch (const ApiError& error) {
+    return {errorResponse(error.code, error.what())};
   }
 }
 
@@ -126,8 +127,8 @@ std::optional<http::Response> respondFromMemory(const State& state, const http::
       const Version* version = state.find(path.subject, parseDecimal<int>(path.version).value_or(0));
       if (version == nullptr || version->referrers.empty()) return std::nullopt;
     }
-  } catch (const Refusal& refusal) {
-    return errorResponse(refusal.code, refusal.what());
+  } catch (const ApiError& error) {
+    return errorResponse(error.code, error.what());
   }
   http::Response response = respond(state, request).response;
   return response.status == 200 ? std::optional(std::move(response)) : std::nullopt;

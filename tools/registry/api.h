@@ -44,12 +44,12 @@ enum class Code {
 /// Fits in Kafka's default max.message.bytes.
 inline constexpr std::size_t kMaxRecordBytes = 1'000'000;
 
-struct Outcome {
+struct ApiResult {
   http::Response response = {};
   std::string record = {};  ///< unless it is empty, the response is valid only once this record is stored
 };
 
-[[nodiscard]] Outcome respond(const State& state, const http::Request& request);
+[[nodiscard]] ApiResult respond(const State& state, const http::Request& request);
 /// Returns the response if it does not depend on the latest changes, and otherwise nothing. An id always means the same
 /// schema, for example. Consumers can thus look up known schemas while the cluster is down.
 [[nodiscard]] std::optional<http::Response> respondFromMemory(const State& state, const http::Request& request);

@@ -13,9 +13,10 @@ namespace klamm::registry {
 
 Json readObject(std::string_view text) {
   constexpr std::size_t kMaxDepth = 16;
-  if (const Status valid = checkJson(text, kMaxDepth); !valid) throw Refusal(Code::BadRequest, valid.error().context());
+  if (const Status valid = checkJson(text, kMaxDepth); !valid)
+    throw ApiError(Code::BadRequest, valid.error().context());
   Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) throw Refusal(Code::BadRequest, "expected a JSON object");
+  if (!json.is_object()) throw ApiError(Code::BadRequest, "expected a JSON object");
   return json;
 }
 
@@ -27,13 +28,13 @@ const Json& fieldOf(const Json& object, const char* name) {
 
 std::string readText(const Json& object, const char* name, Code code) {
   const Json& value = fieldOf(object, name);
-  if (!value.is_string()) throw Refusal(code, fmt::format("\"{}\" must be a string", name));
+  if (!value.is_string()) throw ApiError(code, fmt::format("\"{}\" must be a string", name));
   return value.get<std::string>();
 }
 
 std::int32_t readInteger(const Json& value, const char* name, Code code) {
   if (!value.is_number_integer() || std::abs(value.get<double>()) > INT32_MAX)
-    throw Refusal(code, fmt::format("\"{}\" must be a 32-bit integer", name));
+    throw ApiError(code, fmt::format("\"{}\" must be a 32-bit integer", name));
   return value.get<std::int32_t>();
 }
 
@@ -42,11 +43,11 @@ Schema readSchema(const Json& object) {
   Schema schema{.text = readText(object, "schema", kCode)};
   if (!fieldOf(object, "schemaType").is_null()) {
     const auto type = serdes::schemaTypeNamed(readText(object, "schemaType", kCode));
-    if (!type) throw Refusal(kCode, "\"schemaType\" must be AVRO, PROTOBUF or JSON");
+    if (!type) throw ApiError(kCode, "\"schemaType\" must be AVRO, PROTOBUF or JSON");
     schema.type = *type;
   }
   const Json& references = fieldOf(object, "references");
-  if (!references.is_null() && !references.is_array()) throw Refusal(kCode, "\"references\" must be an array");
+  if (!references.is_null() && !references.is_array()) throw ApiError(kCode, "\"references\" must be an array");
   for (const Json& reference : references) {
     SchemaReference& added = schema.references.emplace_back();
     added.name = readText(reference, "name", kCode);
@@ -61,16 +62,17 @@ Settings readSettings(const Json& object) {
   for (const char* key : {"compatibility", "compatibilityLevel"}) {
     if (settings.level != nullptr || fieldOf(object, key).is_null()) continue;
     const std::string name = lowerCase(readText(object, key, Code::InvalidLevel));
-    for (const Level& level : kLevels)
+    for (const CompatibilityLevel& level : kLevels)
       if (lowerCase(level.name) == name) settings.level = &level;
     if (settings.level == nullptr)
-      throw Refusal(Code::InvalidLevel,
-                    "Invalid compatibility level: use NONE, or BACKWARD, FORWARD or FULL with an optional _TRANSITIVE");
+      throw ApiError(
+          Code::InvalidLevel,
+          "Invalid compatibility level: use NONE, or BACKWARD, FORWARD or FULL with an optional _TRANSITIVE");
   }
   if (const Json& value = fieldOf(object, "normalize"); value.is_boolean())
     settings.normalizes = value.get<bool>();
   else if (!value.is_null())
-    throw Refusal(Code::BadRequest, "\"normalize\" must be true or false");
+    throw ApiError(Code::BadRequest, "\"normalize\" must be true or false");
   return settings;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// The JSON fields that requests, responses and stored records share. The readers throw Refusal, which respond() and
+// The JSON fields that requests, responses and stored records share. The readers throw ApiError, which respond() and
 // State::apply() turn into results.
 
 #include <nlohmann/json.hpp>
@@ -14,8 +14,8 @@ namespace klamm::registry {
 
 using Json = nlohmann::json;
 
-struct Refusal : std::runtime_error {
-  Refusal(Code errorCode, const std::string& message) : std::runtime_error(message), code(errorCode) {}
+struct ApiError : std::runtime_error {
+  ApiError(Code errorCode, const std::string& message) : std::runtime_error(message), code(errorCode) {}
   Code code;
 };
 

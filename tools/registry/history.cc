@@ -10,7 +10,7 @@ Status History::read(std::string_view record) try {
   const Json json = readObject(record);
   const auto numberOf = [&](const char* name) {
     const std::int32_t number = readInteger(fieldOf(json, name), name, Code::StoreFailed);
-    if (number < 1) throw Refusal(Code::StoreFailed, "its id or sequence is not positive");
+    if (number < 1) throw ApiError(Code::StoreFailed, "its id or sequence is not positive");
     return number;
   };
   const std::string action = readText(json, "action", Code::StoreFailed);
@@ -24,8 +24,8 @@ Status History::read(std::string_view record) try {
   }
   highestId_ = std::max(highestId_, id);
   return {};
-} catch (const Refusal& refusal) {
-  return fail(ErrorCode::IllegalState, refusal.what());
+} catch (const ApiError& error) {
+  return fail(ErrorCode::IllegalState, error.what());
 }
 
 Status History::readChange(std::size_t sequence, std::string_view record) {

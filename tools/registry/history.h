@@ -51,7 +51,7 @@ class History {
 
  private:
   /// What was read since rewind().
-  struct Topic {
+  struct TopicContents {
     std::size_t changes = 0;  ///< from the first one, without a gap
     std::size_t highestSequence = 0;
     std::int32_t reservedId = 0;
@@ -63,7 +63,7 @@ class History {
   std::vector<std::string> changes_;
   std::int32_t reservedId_ = 0;
   std::int32_t highestId_ = 0;
-  Topic topic_;
+  TopicContents topic_;
 };
 
 }  // namespace klamm::registry

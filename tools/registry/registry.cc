@@ -135,11 +135,11 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
   http::Response handleInTurn(const http::Request& request) {
     store_.catchUp();
     for (bool isConfirmed = false;; isConfirmed = true) {
-      registry::Outcome outcome = registry::respond(state_, request);
-      if (outcome.response.status == 404 && !isConfirmed)
+      registry::ApiResult result = registry::respond(state_, request);
+      if (result.response.status == 404 && !isConfirmed)
         store_.confirmEnd();  // a wrong "not found" could make a client skip a good record
-      else if (outcome.record.empty() || store_.append(outcome.record))
-        return std::move(outcome.response);
+      else if (result.record.empty() || store_.append(result.record))
+        return std::move(result.response);
     }
   }
 

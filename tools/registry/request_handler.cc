@@ -21,7 +21,7 @@ constexpr std::size_t kMaxSearchedBytes = 2 * 1024 * 1024;
 constexpr std::size_t kMinParsedBytes = 2048;  // stands for the fixed cost of a parse
 constexpr std::int32_t kLatest = -1;
 
-Refusal unsupported(std::string_view feature) {
+ApiError unsupported(std::string_view feature) {
   return {Code::NotPermitted, fmt::format("This registry does not support {}", feature)};
 }
 
@@ -55,7 +55,7 @@ RequestHandler::RequestHandler(const State& state, const http::Request& request,
     subject = withoutContext(subject);
     const auto isControl = [](unsigned char byte) { return byte < ' ' || byte == 0x7F; };
     if (subject.empty() || !isUtf8(subject) || std::ranges::any_of(subject, isControl))
-      throw Refusal(Code::InvalidSubject, "A subject must be UTF-8 text without control characters");
+      throw ApiError(Code::InvalidSubject, "A subject must be UTF-8 text without control characters");
   }
   (void)withoutContext(parameter("subject"));  // it only selects a context
   if (const std::string format = parameter("format"); !format.empty() && format != "serialized")
@@ -74,7 +74,7 @@ std::string RequestHandler::parameter(std::string_view name) const {
 bool RequestHandler::flag(std::string_view name) const {
   const std::string value = lowerCase(parameter(name));
   if (!value.empty() && value != "true" && value != "false")
-    throw Refusal(Code::BadRequest, fmt::format("The parameter {} must be true or false", name));
+    throw ApiError(Code::BadRequest, fmt::format("The parameter {} must be true or false", name));
   return value == "true";
 }
 
@@ -85,7 +85,7 @@ bool RequestHandler::wantsOnlyDeleted() const {
 Json RequestHandler::page(Json list) const {
   const auto count = [&](std::string_view name, std::ptrdiff_t byDefault) {
     const auto value = parameter(name).empty() ? byDefault : parseDecimal<std::ptrdiff_t>(parameter(name));
-    if (!value) throw Refusal(Code::BadRequest, fmt::format("The parameter {} must be an integer", name));
+    if (!value) throw ApiError(Code::BadRequest, fmt::format("The parameter {} must be an integer", name));
     return std::min(*value < 0 ? byDefault : *value, std::ssize(list));
   };
   list.erase(list.begin(), list.begin() + count("offset", 0));
@@ -100,8 +100,8 @@ Json RequestHandler::body(const std::set<std::string_view>& knownFields) const {
   return json;
 }
 
-RequestHandler::Numbers RequestHandler::numbersOf(const std::string& subject, bool includesDeleted) const {
-  Numbers numbers;
+RequestHandler::VersionNumbers RequestHandler::numbersOf(const std::string& subject, bool includesDeleted) const {
+  VersionNumbers numbers;
   if (!state_.subjects.contains(subject)) return numbers;
   for (const auto& [number, version] : state_.subjects.at(subject))
     if (includesDeleted || !version.isDeleted) numbers.insert(number);
@@ -109,25 +109,25 @@ RequestHandler::Numbers RequestHandler::numbersOf(const std::string& subject, bo
 }
 
 // Clients match the words of some errors, so those begin as Confluent's do.
-RequestHandler::Numbers RequestHandler::requireSubject(bool includesDeleted) const {
-  Numbers numbers = numbersOf(path_.subject, includesDeleted);
-  if (numbers.empty()) throw Refusal(Code::SubjectNotFound, fmt::format("Subject '{}' not found.", path_.subject));
+RequestHandler::VersionNumbers RequestHandler::requireSubject(bool includesDeleted) const {
+  VersionNumbers numbers = numbersOf(path_.subject, includesDeleted);
+  if (numbers.empty()) throw ApiError(Code::SubjectNotFound, fmt::format("Subject '{}' not found.", path_.subject));
   return numbers;
 }
 
 std::int32_t RequestHandler::requireVersion(bool includesDeleted) const {
   const std::int32_t number = path_.version == "latest" ? kLatest : parseDecimal<int>(path_.version).value_or(0);
   if (number < 1 && number != kLatest)
-    throw Refusal(
+    throw ApiError(
         Code::InvalidVersion,
         fmt::format("The specified version '{}' is not a valid version id. Use 'latest' or a positive integer",
                     path_.version));
-  const Numbers numbers = requireSubject(includesDeleted);
+  const VersionNumbers numbers = requireSubject(includesDeleted);
   if (number != kLatest && !numbers.contains(number))
-    throw Refusal(Code::VersionNotFound, fmt::format("Version {} not found in subject '{}'", number, path_.subject));
+    throw ApiError(Code::VersionNotFound, fmt::format("Version {} not found in subject '{}'", number, path_.subject));
   if (number != kLatest) return number;
   // Clients pass deleted=true with every version, but must not write with a deleted schema.
-  const Numbers live = numbersOf(path_.subject, false);
+  const VersionNumbers live = numbersOf(path_.subject, false);
   return live.empty() || flag("permanent") ? *numbers.rbegin() : *live.rbegin();
 }
 
@@ -135,7 +135,7 @@ std::int32_t RequestHandler::requireId() const {
   const std::int32_t id =
       path_.id.empty() ? state_.idFor(lowerCase(path_.guid)) : parseDecimal<int>(path_.id).value_or(0);
   if (!state_.schemas.contains(id))
-    throw Refusal(Code::SchemaNotFound, fmt::format("Schema {}{} not found", path_.id, path_.guid));
+    throw ApiError(Code::SchemaNotFound, fmt::format("Schema {}{} not found", path_.id, path_.guid));
   return id;
 }
 
@@ -143,7 +143,7 @@ const Version& RequestHandler::versionAt(std::int32_t number) const {
   return state_.subjects.at(path_.subject).at(number);
 }
 
-std::optional<std::int32_t> RequestHandler::versionWith(std::int32_t id, const Numbers& numbers) const {
+std::optional<std::int32_t> RequestHandler::versionWith(std::int32_t id, const VersionNumbers& numbers) const {
   for (auto number = numbers.rbegin(); number != numbers.rend(); ++number)
     if (versionAt(*number).id == id) return *number;
   return std::nullopt;
@@ -160,7 +160,7 @@ Json RequestHandler::describe(const Schema& schema, const std::string& guid) con
   return json;
 }
 
-Json RequestHandler::describe(const Use& use) const {
+Json RequestHandler::describe(const SubjectVersion& use) const {
   const StoredSchema& stored = state_.schemas.at(state_.subjects.at(use.first).at(use.second).id);
   Json json = describe(stored.schema, stored.guid);
   json["subject"] = use.first;
@@ -174,7 +174,7 @@ Json RequestHandler::listSchemas() {
   Json list = Json::array();
   for (const auto& [subject, versions] : state_.subjects) {
     if (!subject.starts_with(prefix)) continue;
-    const Numbers numbers = numbersOf(subject, flag("deleted"));
+    const VersionNumbers numbers = numbersOf(subject, flag("deleted"));
     for (const std::int32_t number : numbers)
       if (number == *numbers.rbegin() || !flag("latestOnly")) list.push_back(Json::array({subject, number}));
   }
@@ -183,7 +183,7 @@ Json RequestHandler::listSchemas() {
   for (Json& entry : list) {
     entry = describe({entry[0].get<std::string>(), entry[1].get<std::int32_t>()});
     if ((bytes += textOf(entry).size()) > kMaxListBytes)
-      throw Refusal(Code::BadRequest, "The list exceeds 32 MiB: use the parameters offset and limit");
+      throw ApiError(Code::BadRequest, "The list exceeds 32 MiB: use the parameters offset and limit");
   }
   return list;
 }
@@ -204,7 +204,7 @@ Json RequestHandler::listIdsOfGuid() {
 
 Json RequestHandler::listSubjectsOfSchema() {
   Json list = Json::array();
-  for (const Use& use : state_.schemas.at(requireId()).uses) {
+  for (const SubjectVersion& use : state_.schemas.at(requireId()).uses) {
     if ((flag("deleted") || !state_.isDeleted(use)) && (list.empty() || list.back() != use.first))
       list.push_back(use.first);
   }
@@ -213,7 +213,7 @@ Json RequestHandler::listSubjectsOfSchema() {
 
 Json RequestHandler::listUsesOfSchema() {
   Json list = Json::array();
-  for (const Use& use : state_.schemas.at(requireId()).uses)
+  for (const SubjectVersion& use : state_.schemas.at(requireId()).uses)
     if (flag("deleted") || !state_.isDeleted(use)) list.push_back({{"subject", use.first}, {"version", use.second}});
   return page(std::move(list));
 }
@@ -247,7 +247,7 @@ Json RequestHandler::getVersionText() { return getVersion()["schema"]; }
 
 Json RequestHandler::listReferrers() {
   Json list = Json::array();
-  const auto isLive = [this](const Use& use) { return !state_.isDeleted(use); };
+  const auto isLive = [this](const SubjectVersion& use) { return !state_.isDeleted(use); };
   for (const std::int32_t id : versionAt(requireVersion(true)).referrers)
     if (flag("deleted") || std::ranges::any_of(state_.schemas.at(id).uses, isLive)) list.push_back(id);
   return page(std::move(list));
@@ -264,7 +264,7 @@ std::shared_ptr<const formats::ParsedSchema> RequestHandler::parse(const Schema&
     for (const auto& imported : source->imports) *bytes += imported.text.size();
   }
   const auto parsed = source.and_then(formats::parseSchema);
-  if (!parsed) throw Refusal(Code::InvalidSchema, "Invalid schema: " + parsed.error().context());
+  if (!parsed) throw ApiError(Code::InvalidSchema, "Invalid schema: " + parsed.error().context());
   return *parsed;
 }
 
@@ -284,12 +284,12 @@ const StoredSchema* RequestHandler::findSame(const Schema& printed, const std::s
     bytes += kMinParsedBytes;
     try {
       stored.printedGuid = guidOf({printed.type, parse(stored.schema, &bytes)->identity(), printed.references});
-    } catch (const Refusal&) {
+    } catch (const ApiError&) {
       stored.printedGuid = stored.guid;
     }
   };
   // After a start, nothing is parsed yet. Missing another subject's schema costs only a second id, so those can wait.
-  const Numbers all = numbersOf(path_.subject, true);
+  const VersionNumbers all = numbersOf(path_.subject, true);
   for (auto number = all.rbegin(); number != all.rend(); ++number)
     identify(state_.schemas.at(versionAt(*number).id), kMaxComparedBytes);
   std::vector<const StoredSchema*> same;
@@ -299,7 +299,7 @@ const StoredSchema* RequestHandler::findSame(const Schema& printed, const std::s
       same.push_back(&stored);
   }
   if (same.size() < 2) return same.empty() ? nullptr : same.front();
-  const Numbers live = numbersOf(path_.subject, false);
+  const VersionNumbers live = numbersOf(path_.subject, false);
   const std::string given = sortedJson(givenText);
   return std::ranges::max(same, {}, [&](const StoredSchema* stored) {
     const std::int32_t id = state_.idFor(stored->guid);
@@ -308,7 +308,7 @@ const StoredSchema* RequestHandler::findSame(const Schema& printed, const std::s
   });
 }
 
-RequestHandler::Candidate RequestHandler::readCandidate(bool isForRegistration) const {
+RequestHandler::CandidateSchema RequestHandler::readCandidate(bool isForRegistration) const {
   const Json json = body({"schema", "schemaType", "references", "subject", "version", "id", "guid", "ts", "deleted"});
   if (isForRegistration && !(isBlank(fieldOf(json, "id")) && isBlank(fieldOf(json, "version"))))
     throw unsupported("import mode, so a new schema must have no id or version");
@@ -316,11 +316,11 @@ RequestHandler::Candidate RequestHandler::readCandidate(bool isForRegistration) 
   for (auto& [name, subject, version] : schema.references) {
     subject = withoutContext(subject);
     if (version == kLatest) {
-      if (const Numbers live = numbersOf(subject, false); !live.empty()) version = *live.rbegin();
+      if (const VersionNumbers live = numbersOf(subject, false); !live.empty()) version = *live.rbegin();
     }
     if (const Version* found = state_.find(subject, version);
         found == nullptr || (isForRegistration && found->isDeleted))
-      throw Refusal(
+      throw ApiError(
           Code::InvalidSchema,
           fmt::format("Invalid schema: the reference '{}' needs version {} of subject '{}'; register it first", name,
                       version, subject));
@@ -329,20 +329,20 @@ RequestHandler::Candidate RequestHandler::readCandidate(bool isForRegistration) 
   if (normalizes) std::ranges::sort(schema.references);
   auto parsed = parse(schema);
   const std::string givenText = std::exchange(schema.text, parsed->text(normalizes));
-  if (!isUtf8(schema.text)) throw Refusal(Code::InvalidSchema, "Invalid schema: its text is not UTF-8");
+  if (!isUtf8(schema.text)) throw ApiError(Code::InvalidSchema, "Invalid schema: its text is not UTF-8");
   if (const StoredSchema* same = findSame(schema, givenText); same != nullptr && same->guid != guidOf(schema))
     schema = same->schema;
   const std::string guid = guidOf(schema);
   const std::int32_t id = state_.idFor(guid);
   if (id <= state_.lastId && state_.schemas.at(id).schema != schema)
-    throw Refusal(Code::InvalidSchema, fmt::format("Invalid schema: it has the same MD5 as schema {}", id));
+    throw ApiError(Code::InvalidSchema, fmt::format("Invalid schema: it has the same MD5 as schema {}", id));
   return {.schema = std::move(schema), .parsed = std::move(parsed), .guid = guid, .id = id};
 }
 
 /// Returns why the subject's compatibility level forbids the candidate, or nothing. Starts with the newest version, and
 /// stops at the first one that has conflicts.
-std::vector<std::string> RequestHandler::conflictsOf(const Candidate& candidate, Numbers numbers) const {
-  const Level& level = *state_.effectiveSettings(path_.subject).level;
+std::vector<std::string> RequestHandler::conflictsOf(const CandidateSchema& candidate, VersionNumbers numbers) const {
+  const CompatibilityLevel& level = *state_.effectiveSettings(path_.subject).level;
   if (numbers.empty() || (!level.isBackward && !level.isForward)) return {};
   if (!level.isTransitive) numbers = {*numbers.rbegin()};
   std::vector<std::string> conflicts;
@@ -353,7 +353,8 @@ std::vector<std::string> RequestHandler::conflictsOf(const Candidate& candidate,
       return {fmt::format("version {} has the type {}, and only the level NONE allows another", *number,
                           serdes::schemaTypeName(schema.type))};
     if (bytes > kMaxComparedBytes)
-      throw Refusal(Code::TooLarge, "The versions to compare exceed 32 MiB with their references: delete old versions");
+      throw ApiError(Code::TooLarge,
+                     "The versions to compare exceed 32 MiB with their references: delete old versions");
     const auto old = parse(schema, &bytes);
     if (level.isBackward) {
       for (const std::string& change : candidate.parsed->incompatibilities(*old))
@@ -369,22 +370,22 @@ std::vector<std::string> RequestHandler::conflictsOf(const Candidate& candidate,
 }
 
 Json RequestHandler::lookUp() {
-  const Numbers numbers = requireSubject(flag("deleted"));
+  const VersionNumbers numbers = requireSubject(flag("deleted"));
   const auto number = versionWith(readCandidate(false).id, numbers);
-  if (!number) throw Refusal(Code::SchemaNotFound, "Schema not found");
+  if (!number) throw ApiError(Code::SchemaNotFound, "Schema not found");
   return describe({path_.subject, *number});
 }
 
 Json RequestHandler::registerSchema() {
-  const Candidate candidate = readCandidate(true);
-  const Numbers live = numbersOf(path_.subject, false);
+  const CandidateSchema candidate = readCandidate(true);
+  const VersionNumbers live = numbersOf(path_.subject, false);
   if (const auto number = versionWith(candidate.id, live)) return describe({path_.subject, *number});
   if (const auto conflicts = conflictsOf(candidate, live); !conflicts.empty())
-    throw Refusal(
+    throw ApiError(
         Code::Incompatible,
         fmt::format("Schema being registered is incompatible with an earlier schema for subject '{}' at level {}: {}",
                     path_.subject, state_.effectiveSettings(path_.subject).level->name, fmt::join(conflicts, "; ")));
-  if (candidate.id > kMaxId) throw Refusal(Code::NotPermitted, "This registry has used up its ids");
+  if (candidate.id > kMaxId) throw ApiError(Code::NotPermitted, "This registry has used up its ids");
   (void)parse(candidate.schema);  // the stored text must be within the parser's limits too
   Json response = describe(candidate.schema, candidate.guid);
   Json fields = toJson(candidate.schema);
@@ -396,7 +397,7 @@ Json RequestHandler::registerSchema() {
 }
 
 Json RequestHandler::checkCompatibility() {
-  Numbers numbers = numbersOf(path_.subject, false);
+  VersionNumbers numbers = numbersOf(path_.subject, false);
   const bool isFirstVersion = numbers.empty() && path_.version == "latest";  // deployments check before they register
   if (!path_.version.empty() && !isFirstVersion) numbers = {requireVersion(false)};
   const auto conflicts = conflictsOf(readCandidate(false), numbers);
@@ -413,28 +414,28 @@ void RequestHandler::store(const char* action, Json fields) {
   fields["subject"] = path_.subject;
   record_ = textOf(fields);
   if (record_.size() > kMaxRecordBytes)
-    throw Refusal(Code::TooLarge,
-                  fmt::format("The schema takes {} bytes, but the limit is {}", record_.size(), kMaxRecordBytes));
+    throw ApiError(Code::TooLarge,
+                   fmt::format("The schema takes {} bytes, but the limit is {}", record_.size(), kMaxRecordBytes));
 }
 
-void RequestHandler::remove(const Numbers& numbers) {
+void RequestHandler::remove(const VersionNumbers& numbers) {
   const bool isPermanent = flag("permanent");
   if (const auto use = state_.referrerOf(path_.subject, numbers, isPermanent))
-    throw Refusal(Code::Referenced,
-                  fmt::format("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->second,
-                              use->first, path_.subject, isPermanent ? "permanently " : ""));
+    throw ApiError(Code::Referenced,
+                   fmt::format("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->second,
+                               use->first, path_.subject, isPermanent ? "permanently " : ""));
   store(isPermanent ? "purge" : "delete", {{"versions", numbers}});
 }
 
 Json RequestHandler::deleteSubject() {
-  const Numbers all = requireSubject(true);
-  const Numbers live = numbersOf(path_.subject, false);
+  const VersionNumbers all = requireSubject(true);
+  const VersionNumbers live = numbersOf(path_.subject, false);
   if (flag("permanent") && !live.empty())
-    throw Refusal(Code::SubjectNotDeleted,
-                  fmt::format("First delete subject '{}' without permanent=true", path_.subject));
+    throw ApiError(Code::SubjectNotDeleted,
+                   fmt::format("First delete subject '{}' without permanent=true", path_.subject));
   if (!flag("permanent") && live.empty())
-    throw Refusal(Code::SubjectDeleted,
-                  fmt::format("Subject '{}' was soft deleted; permanent=true removes it", path_.subject));
+    throw ApiError(Code::SubjectDeleted,
+                   fmt::format("Subject '{}' was soft deleted; permanent=true removes it", path_.subject));
   remove(live.empty() ? all : live);
   return live.empty() ? all : live;
 }
@@ -442,24 +443,24 @@ Json RequestHandler::deleteSubject() {
 Json RequestHandler::deleteVersion() {
   const std::int32_t number = requireVersion(true);
   if (flag("permanent") && !versionAt(number).isDeleted)
-    throw Refusal(Code::VersionNotDeleted, fmt::format("First delete version {} without permanent=true", number));
+    throw ApiError(Code::VersionNotDeleted, fmt::format("First delete version {} without permanent=true", number));
   if (!flag("permanent") && versionAt(number).isDeleted)
-    throw Refusal(Code::VersionDeleted, fmt::format("Version {} was soft deleted; permanent=true removes it", number));
+    throw ApiError(Code::VersionDeleted, fmt::format("Version {} was soft deleted; permanent=true removes it", number));
   remove({number});
   return number;
 }
 
 Json RequestHandler::getSettings() {
   if (!path_.subject.empty() && !state_.settings.contains(path_.subject) && !flag("defaultToGlobal"))
-    throw Refusal(request_.method == "GET" ? Code::NoSubjectSettings : Code::SubjectNotFound,
-                  fmt::format("Subject '{}' has no settings, so the global ones apply", path_.subject));
+    throw ApiError(request_.method == "GET" ? Code::NoSubjectSettings : Code::SubjectNotFound,
+                   fmt::format("Subject '{}' has no settings, so the global ones apply", path_.subject));
   return toJson(state_.effectiveSettings(path_.subject), "compatibilityLevel");
 }
 
 Json RequestHandler::putSettings() {
   const Settings given = readSettings(body({"compatibility", "compatibilityLevel", "normalize"}));
   const Settings old = state_.ownSettings(path_.subject);
-  if (given.over(old) != old) store("configure", toJson(given.over(old), "compatibility"));
+  if (given.withFallback(old) != old) store("configure", toJson(given.withFallback(old), "compatibility"));
   return toJson(given, "compatibility");
 }
 

@@ -18,7 +18,7 @@ struct PathValues {
   std::string guid = {};
 };
 
-/// Handles one request. Each endpoint returns the body, or throws Refusal. A string is sent as it is.
+/// Handles one request. Each endpoint returns the body, or throws ApiError. A string is sent as it is.
 /// Threading: one thread.
 class RequestHandler {
  public:
@@ -55,13 +55,13 @@ class RequestHandler {
 
  private:
   /// The schema of a request, in the form in which it would be stored.
-  struct Candidate {
+  struct CandidateSchema {
     Schema schema;
     std::shared_ptr<const formats::ParsedSchema> parsed;
     std::string guid;
     std::int32_t id = 0;
   };
-  using Numbers = std::set<std::int32_t>;
+  using VersionNumbers = std::set<std::int32_t>;
 
   [[nodiscard]] std::string parameter(std::string_view name) const;
   [[nodiscard]] bool flag(std::string_view name) const;
@@ -69,22 +69,22 @@ class RequestHandler {
   [[nodiscard]] Json body(const std::set<std::string_view>& knownFields) const;
   [[nodiscard]] bool wantsOnlyDeleted() const;
 
-  [[nodiscard]] Numbers numbersOf(const std::string& subject, bool includesDeleted) const;
-  [[nodiscard]] Numbers requireSubject(bool includesDeleted) const;
+  [[nodiscard]] VersionNumbers numbersOf(const std::string& subject, bool includesDeleted) const;
+  [[nodiscard]] VersionNumbers requireSubject(bool includesDeleted) const;
   [[nodiscard]] std::int32_t requireVersion(bool includesDeleted) const;
   [[nodiscard]] std::int32_t requireId() const;
   [[nodiscard]] const Version& versionAt(std::int32_t number) const;
-  [[nodiscard]] std::optional<std::int32_t> versionWith(std::int32_t id, const Numbers& numbers) const;
+  [[nodiscard]] std::optional<std::int32_t> versionWith(std::int32_t id, const VersionNumbers& numbers) const;
 
   /// Adds the size of the schema and its references to `bytes`.
   [[nodiscard]] std::shared_ptr<const formats::ParsedSchema> parse(const Schema& schema,
                                                                    std::size_t* bytes = nullptr) const;
   [[nodiscard]] const StoredSchema* findSame(const Schema& printed, const std::string& givenText) const;
-  [[nodiscard]] Candidate readCandidate(bool isForRegistration) const;
-  [[nodiscard]] std::vector<std::string> conflictsOf(const Candidate& candidate, Numbers numbers) const;
+  [[nodiscard]] CandidateSchema readCandidate(bool isForRegistration) const;
+  [[nodiscard]] std::vector<std::string> conflictsOf(const CandidateSchema& candidate, VersionNumbers numbers) const;
   [[nodiscard]] Json describe(const Schema& schema, const std::string& guid) const;
-  [[nodiscard]] Json describe(const Use& use) const;
-  void remove(const Numbers& numbers);
+  [[nodiscard]] Json describe(const SubjectVersion& use) const;
+  void remove(const VersionNumbers& numbers);
   void store(const char* action, Json fields);
 
   const State& state_;

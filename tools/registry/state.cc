@@ -14,7 +14,7 @@ namespace klamm::registry {
 namespace {
 
 void require(bool holds, const char* otherwise) {
-  if (!holds) throw Refusal(Code::StoreFailed, otherwise);
+  if (!holds) throw ApiError(Code::StoreFailed, otherwise);
 }
 
 std::int32_t integerOf(const Json& record, const char* name) {
@@ -96,8 +96,8 @@ Status State::apply(std::string_view record) {
       require(action == "configure", "its action is unknown to this version of Klamm");
       if ((settings[subject] = readSettings(json)) == Settings()) settings.erase(subject);
     }
-  } catch (const Refusal& refusal) {
-    return fail(ErrorCode::IllegalState, refusal.what());
+  } catch (const ApiError& error) {
+    return fail(ErrorCode::IllegalState, error.what());
   }
   ++sequence;
   return {};
@@ -108,11 +108,11 @@ const Version* State::find(const std::string& subject, std::int32_t version) con
   return found != subjects.end() && found->second.contains(version) ? &found->second.at(version) : nullptr;
 }
 
-std::optional<Use> State::referrerOf(const std::string& subject, const std::set<std::int32_t>& versions,
-                                     bool includesDeleted) const {
+std::optional<SubjectVersion> State::referrerOf(const std::string& subject, const std::set<std::int32_t>& versions,
+                                                bool includesDeleted) const {
   for (const std::int32_t version : versions) {
     for (const std::int32_t id : subjects.at(subject).at(version).referrers) {
-      for (const Use& use : schemas.at(id).uses)
+      for (const SubjectVersion& use : schemas.at(id).uses)
         if ((use.first != subject || !versions.contains(use.second)) && (includesDeleted || !isDeleted(use)))
           return use;
     }
@@ -133,7 +133,7 @@ Settings State::ownSettings(const std::string& subject) const {
 }
 
 Settings State::effectiveSettings(const std::string& subject) const {
-  return ownSettings(subject).over(ownSettings("")).over({&kLevels[0]});
+  return ownSettings(subject).withFallback(ownSettings("")).withFallback({&kLevels[0]});
 }
 
 std::string guidOf(const Schema& schema) {

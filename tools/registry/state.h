@@ -31,7 +31,7 @@ inline constexpr std::int32_t kMaxId = INT32_MAX - 1;
 
 /// A compatibility level. Backward means that a new schema can read the data of the latest version, and forward means
 /// the reverse. A transitive level compares with all versions instead of only the latest.
-struct Level {
+struct CompatibilityLevel {
   std::string_view name;
   bool isBackward = false;
   bool isForward = false;
@@ -39,20 +39,20 @@ struct Level {
 };
 
 /// The first is the default.
-inline constexpr Level kLevels[] = {{"BACKWARD", true, false},
-                                    {"BACKWARD_TRANSITIVE", true, false, true},
-                                    {"FORWARD", false, true},
-                                    {"FORWARD_TRANSITIVE", false, true, true},
-                                    {"FULL", true, true},
-                                    {"FULL_TRANSITIVE", true, true, true},
-                                    {"NONE"}};
+inline constexpr CompatibilityLevel kLevels[] = {{"BACKWARD", true, false},
+                                                 {"BACKWARD_TRANSITIVE", true, false, true},
+                                                 {"FORWARD", false, true},
+                                                 {"FORWARD_TRANSITIVE", false, true, true},
+                                                 {"FULL", true, true},
+                                                 {"FULL_TRANSITIVE", true, true, true},
+                                                 {"NONE"}};
 
 struct Settings {
-  const Level* level = nullptr;
+  const CompatibilityLevel* level = nullptr;
   std::optional<bool> normalizes = {};
 
   /// Takes the values that are not set from `fallback`.
-  [[nodiscard]] Settings over(const Settings& fallback) const {
+  [[nodiscard]] Settings withFallback(const Settings& fallback) const {
     return {level != nullptr ? level : fallback.level, normalizes ? normalizes : fallback.normalizes};
   }
   bool operator==(const Settings&) const = default;
@@ -64,12 +64,12 @@ struct Version {
   std::set<std::int32_t> referrers = {};  ///< the ids of the schemas that refer to it
 };
 using Versions = std::map<std::int32_t, Version>;
-using Use = std::pair<std::string, std::int32_t>;  ///< a subject and a version
+using SubjectVersion = std::pair<std::string, std::int32_t>;  ///< a subject and a version
 
 struct StoredSchema {
   Schema schema = {};
   std::string guid = {};
-  std::set<Use> uses = {};  ///< never empty
+  std::set<SubjectVersion> uses = {};  ///< never empty
   /// The GUID of its ParsedSchema::identity(), which may differ from the stored text. Filled in on first use.
   mutable std::string printedGuid = {};
 };
@@ -81,10 +81,13 @@ struct State {
 
   /// Also finds a softly deleted version. Returns null if there is none.
   [[nodiscard]] const Version* find(const std::string& subject, std::int32_t version) const;
-  [[nodiscard]] bool isDeleted(const Use& use) const { return subjects.at(use.first).at(use.second).isDeleted; }
+  [[nodiscard]] bool isDeleted(const SubjectVersion& use) const {
+    return subjects.at(use.first).at(use.second).isDeleted;
+  }
   /// Returns another version that refers to one of these, which must exist.
-  [[nodiscard]] std::optional<Use> referrerOf(const std::string& subject, const std::set<std::int32_t>& versions,
-                                              bool includesDeleted) const;
+  [[nodiscard]] std::optional<SubjectVersion> referrerOf(const std::string& subject,
+                                                         const std::set<std::int32_t>& versions,
+                                                         bool includesDeleted) const;
   /// Returns the id of a schema's GUID, or else the next unused id.
   [[nodiscard]] std::int32_t idFor(const std::string& guid) const;
   [[nodiscard]] std::int32_t nextVersion(const std::string& subject) const;

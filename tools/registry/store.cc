@@ -27,8 +27,8 @@ constexpr Millis kTimeoutGrace{500};
 // store.h explains these.
 constexpr Millis kOldRegistryWait{2000};
 constexpr Millis kNewRegistryWait{5000};
-constexpr Millis kSettlingTime{3000};
-constexpr Millis kMaxSettlingAge{60'000};
+constexpr Millis kPauseAfterReservation{3000};
+constexpr Millis kMaxRecentReservationAge{60'000};
 constexpr std::uint64_t kReservedIds = 1000;
 constexpr std::uint64_t kMinRandomId = 1'000'000;
 constexpr std::uint64_t kRandomIds = 1'000'000'000;
@@ -311,11 +311,11 @@ void Store::refresh(bool stopsAtOpenTransaction) {
   });
   if (needsRestoring()) return;
   lossSeenAt_.reset();
-  if (settlesAt_ && began >= *settlesAt_ && !stopsAtOpenTransaction) settlesAt_.reset();
+  if (pausedUntil_ && began >= *pausedUntil_ && !stopsAtOpenTransaction) pausedUntil_.reset();
 }
 
 void Store::catchUp() {
-  for (refresh(false); needsRestoring() || settlesAt_; refresh(false)) {
+  for (refresh(false); needsRestoring() || pausedUntil_; refresh(false)) {
     checkTime();
     try {
       needsRestoring() ? restore() : std::this_thread::sleep_for(kStopCheckInterval);
@@ -326,7 +326,7 @@ void Store::catchUp() {
 
 void Store::watch() {
   refresh(true);
-  if (needsRestoring() || settlesAt_) catchUp();
+  if (needsRestoring() || pausedUntil_) catchUp();
 }
 
 void Store::confirmEnd() {
@@ -355,7 +355,7 @@ void Store::confirmEnd() {
 
 /// Reads up to `end`. The open transaction of a dead writer would block this, so after a stall it fences that writer.
 void Store::readTo(std::int64_t end) {
-  Millis limit = needsRestoring() || settlesAt_ ? kRestoreStallLimit : kStallLimit;
+  Millis limit = needsRestoring() || pausedUntil_ ? kRestoreStallLimit : kStallLimit;
   retry([&] {
     for (; position_ < end && !readUntilStall(end, limit); limit *= 2) {
       dropConsumer();  // it may be reading from a replaced leader
@@ -409,8 +409,8 @@ void Store::readRecord(const ConsumerRecord<std::string_view, std::string_view>&
   lastRead_ = record.offset;
   if (history_.storedReservation() == reservation) return;
   // A registry that starts long afterwards need not wait.
-  const bool isRecent = record.timestamp > systemClock().wallMillis() - kMaxSettlingAge.count();
-  if (history_.highestId() > highestId && isRecent) settlesAt_ = systemClock().now() + kSettlingTime;
+  const bool isRecent = record.timestamp > systemClock().wallMillis() - kMaxRecentReservationAge.count();
+  if (history_.highestId() > highestId && isRecent) pausedUntil_ = systemClock().now() + kPauseAfterReservation;
 }
 
 void Store::dropConsumer() {
@@ -556,7 +556,7 @@ bool Store::append(const std::string& record) {
       checkTime();
       if (commitUnlessOvertaken(send({&record, 1}), &record)) return history_.hasChangeAt(place, record);
     }
-    if (settlesAt_) catchUp();
+    if (pausedUntil_) catchUp();
     return false;
   } catch (const TopicChanged&) {
     catchUp();  // another registry may have read the record, and writes it back

@@ -116,8 +116,8 @@ class Store {
   bool isInspected_ = false;
   bool hadEarlierTopic_ = false;
   std::optional<TimePoint> lossSeenAt_;
-  std::optional<TimePoint> settlesAt_;  ///< cleared by the first complete read after it
-  std::int64_t start_ = 0;              ///< the log start offset
+  std::optional<TimePoint> pausedUntil_;  ///< cleared by the first complete read after it
+  std::int64_t start_ = 0;                ///< the log start offset
   std::int64_t position_ = 0;
   std::int64_t lastRead_ = -1;  ///< the offset of a committed record
   TimePoint deadline_;

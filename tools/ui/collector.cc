@@ -10,7 +10,7 @@ namespace {
 
 constexpr Millis kRefreshInterval{1000};
 /// Gives a cluster some rest even if reading it takes the whole interval.
-constexpr Millis kShortestRest{250};
+constexpr Millis kMinPause{250};
 constexpr Millis kScrapeTimeout{9000};
 
 }  // namespace
@@ -34,17 +34,17 @@ void Collector::stop() {
   changed_.notifyAll();
 }
 
-View Collector::view(const Needs& needs) {
+SnapshotView Collector::view(const PageNeeds& needs) {
   const MutexLock lock(mutex_);
-  demand_.note(needs, systemClock().now());
+  subscriptions_.subscribe(needs, systemClock().now());
   if (!covers(startedScope_, needs)) isUrgent_ = true;
   changed_.notifyAll();
-  View view = view_;
+  SnapshotView view = view_;
   view.isPending = wasIdle_ || (view.error.empty() && !covers(view.scope, needs));
   return view;
 }
 
-View Collector::scrape() {
+SnapshotView Collector::scrape() {
   const MutexLock lock(mutex_);
   isScraped_ = true;
   changed_.notifyAll();
@@ -62,17 +62,17 @@ void Collector::refresh() {
   changed_.notifyAll();
 }
 
-std::optional<inspect::Scope> Collector::awaitTurn() {
+std::optional<inspect::Scope> Collector::awaitNextSnapshot() {
   const MutexLock lock(mutex_);
-  changed_.waitUntil(mutex_, std::max(startedAt_ + kRefreshInterval, systemClock().now() + kShortestRest),
+  changed_.waitUntil(mutex_, std::max(startedAt_ + kRefreshInterval, systemClock().now() + kMinPause),
                      [this]() KLAMM_REQUIRES(mutex_) { return isStopped_ || isUrgent_; });
-  while (!isStopped_ && !alwaysRuns_ && !isScraped_ && !demand_.scope(systemClock().now())) {
+  while (!isStopped_ && !alwaysRuns_ && !isScraped_ && !subscriptions_.scope(systemClock().now())) {
     wasIdle_ = true;
     changed_.wait(mutex_);
   }
   if (isStopped_) return std::nullopt;
   startedAt_ = systemClock().now();
-  startedScope_ = demand_.scope(startedAt_).value_or(inspect::Scope());
+  startedScope_ = subscriptions_.scope(startedAt_).value_or(inspect::Scope());
   if (alwaysRuns_ || isScraped_) startedScope_.offsetsOf = startedScope_.groups = std::nullopt;
   isUrgent_ = isScraped_ = false;
   ++started_;
@@ -81,7 +81,7 @@ std::optional<inspect::Scope> Collector::awaitTurn() {
 
 bool Collector::showsTopics() {
   const MutexLock lock(mutex_);
-  const auto shown = demand_.scope(systemClock().now());
+  const auto shown = subscriptions_.scope(systemClock().now());
   return shown && (!shown->offsetsOf || !shown->replicasOf.empty());
 }
 
@@ -97,7 +97,7 @@ inspect::Snapshot Collector::takeOrFail(const inspect::Scope& scope) {
 
 void Collector::run() {
   std::shared_ptr<const inspect::Snapshot> last;
-  while (const auto scope = awaitTurn()) {
+  while (const auto scope = awaitNextSnapshot()) {
     const auto snapshot = std::make_shared<const inspect::Snapshot>(takeOrFail(*scope));
     record(last.get(), *snapshot);
     const MutexLock lock(mutex_);

@@ -14,7 +14,7 @@
 
 namespace klamm::tools::ui {
 
-struct View {
+struct SnapshotView {
   std::shared_ptr<const inspect::Snapshot> snapshot = {};  ///< the last one that succeeded, if any
   inspect::Scope scope = {};                               ///< of that snapshot
   std::string error = {};                                  ///< why the last attempt failed, if it did
@@ -29,9 +29,9 @@ class Collector {
   ~Collector();
 
   /// Returns at once, and notes that a page is in view.
-  [[nodiscard]] View view(const Needs& needs);
+  [[nodiscard]] SnapshotView view(const PageNeeds& needs);
   /// Waits for a new snapshot of all offsets and groups, for less than Prometheus's default timeout.
-  [[nodiscard]] View scrape();
+  [[nodiscard]] SnapshotView scrape();
   /// Takes the next snapshot early, because something has changed.
   void refresh();
   /// Ends all waits.
@@ -41,7 +41,7 @@ class Collector {
 
  private:
   void run();
-  [[nodiscard]] std::optional<inspect::Scope> awaitTurn();
+  [[nodiscard]] std::optional<inspect::Scope> awaitNextSnapshot();
   [[nodiscard]] bool showsTopics();
   [[nodiscard]] inspect::Snapshot takeOrFail(const inspect::Scope& scope);
   void record(const inspect::Snapshot* before, const inspect::Snapshot& now);
@@ -54,8 +54,8 @@ class Collector {
 
   Mutex mutex_;
   CondVar changed_;
-  Demand demand_ KLAMM_GUARDED_BY(mutex_);
-  View view_ KLAMM_GUARDED_BY(mutex_);
+  PageSubscriptions subscriptions_ KLAMM_GUARDED_BY(mutex_);
+  SnapshotView view_ KLAMM_GUARDED_BY(mutex_);
   inspect::Scope startedScope_ KLAMM_GUARDED_BY(mutex_);
   TimePoint startedAt_ KLAMM_GUARDED_BY(mutex_) = {};
   std::uint64_t started_ KLAMM_GUARDED_BY(mutex_) = 0;

@@ -105,16 +105,16 @@ class Console::Routes {
     if (isScrape) return scrape();
     const std::string name = request.path.substr(kApi.size());
     return isGet ? jsonResponse(pageJson(name, request.query, {options, collector_, timeline_}))
-                 : act(name, request.body);
+                 : runAction(name, request.body);
   }
 
   http::Response scrape() {
-    const View view = collector_.scrape();
+    const SnapshotView view = collector_.scrape();
     if (!view.error.empty()) return {kUnavailable, view.error + "\n"};
     return {kOk, inspect::metricsOf(*view.snapshot), "text/plain; version=0.0.4; charset=utf-8"};
   }
 
-  http::Response act(const std::string& name, const std::string& body) {
+  http::Response runAction(const std::string& name, const std::string& body) {
     const bool writes = name != "search" && name != "schema" && name != "latest-schemas";
     if (writes && !options.allowsWrites)
       return {kForbidden, "this console is read-only: start it with --allow-writes\n"};

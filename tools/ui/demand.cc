@@ -4,12 +4,12 @@
 
 namespace klamm::tools::ui {
 
-bool covers(const inspect::Scope& scope, const Needs& needs) {
+bool covers(const inspect::Scope& scope, const PageNeeds& needs) {
   return !(needs.offsets && scope.offsetsOf) && !(needs.groups && scope.groups) &&
          (needs.topic.empty() || scope.replicasOf.contains(needs.topic));
 }
 
-void Demand::note(const Needs& needs, TimePoint now) {
+void PageSubscriptions::subscribe(const PageNeeds& needs, TimePoint now) {
   timelineUntil_ = now + kTimelineTime;
   if (needs.offsets) offsetsUntil_ = now + kViewTime;
   if (needs.groups) groupsUntil_ = now + kViewTime;
@@ -18,7 +18,7 @@ void Demand::note(const Needs& needs, TimePoint now) {
     topicsUntil_.erase(std::ranges::min_element(topicsUntil_, {}, [](const auto& entry) { return entry.second; }));
 }
 
-std::optional<inspect::Scope> Demand::scope(TimePoint now) const {
+std::optional<inspect::Scope> PageSubscriptions::scope(TimePoint now) const {
   if (now >= timelineUntil_) return std::nullopt;
   inspect::Scope scope;
   if (now >= offsetsUntil_) scope.offsetsOf.emplace();

@@ -11,15 +11,15 @@
 namespace klamm::tools::ui {
 
 /// What a page shows beyond nodes, leaders and ISRs.
-struct Needs {
+struct PageNeeds {
   bool offsets = false;    ///< of all topics
   bool groups = false;     ///< all groups, with their lag
   std::string topic = {};  ///< this topic's offsets, replica positions and settings
 };
-[[nodiscard]] bool covers(const inspect::Scope& scope, const Needs& needs);
+[[nodiscard]] bool covers(const inspect::Scope& scope, const PageNeeds& needs);
 
 /// Threading: one thread at a time.
-class Demand {
+class PageSubscriptions {
  public:
   /// A page counts as in view for this long after a request.
   static constexpr Millis kViewTime{10'000};
@@ -27,7 +27,7 @@ class Demand {
   static constexpr Millis kTimelineTime{600'000};
   static constexpr std::size_t kMaxTopics = 8;
 
-  void note(const Needs& needs, TimePoint now);
+  void subscribe(const PageNeeds& needs, TimePoint now);
   /// Returns nullopt if there is nothing to read.
   [[nodiscard]] std::optional<inspect::Scope> scope(TimePoint now) const;
 

@@ -8,11 +8,11 @@ namespace klamm::tools::ui {
 namespace {
 
 constexpr float kNoValue = -1;
-constexpr double kSpoilsSum = std::numeric_limits<double>::quiet_NaN();
+constexpr double kUnknownAddend = std::numeric_limits<double>::quiet_NaN();
 
 template <class T>
 double addend(const std::optional<T>& value) {
-  return value ? static_cast<double>(*value) : kSpoilsSum;
+  return value ? static_cast<double>(*value) : kUnknownAddend;
 }
 
 void measureReplicas(const inspect::TopicStatus& topic, Measurements& sums) {

@@ -100,8 +100,8 @@ class PageWriter {
  private:
   using Kind = Series::Kind;
 
-  std::string write(const Needs& needs, Json (PageWriter::*content)() const) {
-    const View view = sources_.collector.view(needs);
+  std::string write(const PageNeeds& needs, Json (PageWriter::*content)() const) {
+    const SnapshotView view = sources_.collector.view(needs);
     snapshot_ = view.snapshot;
     Json json = {{"now", millisOf(std::chrono::system_clock::now())},
                  {"bootstrap", sources_.options.client.at("bootstrap.servers")},
@@ -130,13 +130,13 @@ class PageWriter {
   Json cluster() const {
     std::map<Health, std::size_t> partitions;
     std::size_t topics = 0;
-    for (const TopicStatus& one : snapshot_->topics) {
-      if (!one.isInternal) ++topics;
-      for (const auto& partition : one.partitions) ++partitions[partition.health];
+    for (const TopicStatus& topic : snapshot_->topics) {
+      if (!topic.isInternal) ++topics;
+      for (const auto& partition : topic.partitions) ++partitions[partition.health];
     }
     Json health = Json::object();
     for (const auto& [state, count] : partitions) health[std::string(toString(state))] = count;
-    const auto isStuck = [](const GroupStatus& one) { return !one.findings.empty() || !one.error.empty(); };
+    const auto isStuck = [](const GroupStatus& group) { return !group.findings.empty() || !group.error.empty(); };
     return {{"topicCount", topics},
             {"partitionsByHealth", std::move(health)},
             {"groupCount", snapshot_->groups.size()},
@@ -156,13 +156,13 @@ class PageWriter {
     Json replicaLags = Json::array();
     for (const std::int32_t node : nodes)
       replicaLags.push_back({{"node", node}, {"points", chart({Kind::ReplicaLag, subject, node})}});
-    const auto isShown = [all = parameter("unhealthy").empty()](const auto& one) {
-      return all || one.health != Health::Healthy;
+    const auto isShown = [all = parameter("unhealthy").empty()](const auto& partition) {
+      return all || partition.health != Health::Healthy;
     };
-    const auto reads = [found](const GroupStatus& one) {
-      return std::ranges::any_of(one.partitions, [found](const auto& p) { return p.partition.topic == found->name; });
+    const auto reads = [found](const GroupStatus& group) {
+      return std::ranges::any_of(group.partitions, [found](const auto& p) { return p.partition.topic == found->name; });
     };
-    const auto readerRow = [&](const GroupStatus& one) { return groupRow(one, lagOn(one, found->name)); };
+    const auto readerRow = [&](const GroupStatus& group) { return groupRow(group, lagOn(group, found->name)); };
     return {{"topic", topicRow(*found)},
             {"partitions", list(found->partitions, "page", isShown, partitionJson, kPartitionsPerPage)},
             {"groups", list(snapshot_->groups, "groupPage", reads, readerRow)},
@@ -180,31 +180,31 @@ class PageWriter {
   Json groups() const {
     const GroupStatus* found = query_.contains("group") ? snapshot_->group(parameter("group")) : nullptr;
     if (found != nullptr) return group(*found);
-    const auto isShown = [this](const GroupStatus& one) { return matches(one.id); };
-    const auto row = [this](const GroupStatus& one) { return groupRow(one, one.lag); };
+    const auto isShown = [this](const GroupStatus& group) { return matches(group.id); };
+    const auto row = [this](const GroupStatus& group) { return groupRow(group, group.lag); };
     return {{"groups", list(snapshot_->groups, "page", isShown, row)}};
   }
 
   Json group(const GroupStatus& found) const {
     const auto all = [](const auto&) { return true; };
-    const auto partitionRow = [&found](const inspect::GroupPartition& one) -> Json {
+    const auto partitionRow = [&found](const inspect::GroupPartition& consumed) -> Json {
       Json members = Json::array();
-      for (std::size_t i = 0; i < std::min(one.members.size(), kMembersPerPartition); ++i)
-        members.push_back(inspect::memberName(found.members.at(one.members[i])));
-      return {{"topic", one.partition.topic},
-              {"partition", one.partition.partition},
-              {"committed", exact(one.committed)},
-              {"highWatermark", exact(one.highWatermark)},
-              {"lag", exact(one.lag)},
-              {"memberCount", one.members.size()},
+      for (std::size_t i = 0; i < std::min(consumed.members.size(), kMembersPerPartition); ++i)
+        members.push_back(inspect::memberName(found.members.at(consumed.members[i])));
+      return {{"topic", consumed.partition.topic},
+              {"partition", consumed.partition.partition},
+              {"committed", exact(consumed.committed)},
+              {"highWatermark", exact(consumed.highWatermark)},
+              {"lag", exact(consumed.lag)},
+              {"memberCount", consumed.members.size()},
               {"members", std::move(members)}};
     };
-    const auto memberRow = [](const MemberDescription& one) -> Json {
-      return {{"id", one.memberId},
-              {"instanceId", orNull(one.groupInstanceId)},
-              {"clientId", one.clientId},
-              {"host", one.host},
-              {"partitionCount", one.assignment.size()}};
+    const auto memberRow = [](const MemberDescription& member) -> Json {
+      return {{"id", member.memberId},
+              {"instanceId", orNull(member.groupInstanceId)},
+              {"clientId", member.clientId},
+              {"host", member.host},
+              {"partitionCount", member.assignment.size()}};
     };
     return {{"group", groupRow(found, found.lag)},
             {"partitions", list(found.partitions, "page", all, partitionRow)},
@@ -215,39 +215,39 @@ class PageWriter {
 
   Json topicList() const {
     const auto isShown = [this, internal = !parameter("internal").empty(),
-                          unhealthy = !parameter("unhealthy").empty()](const TopicStatus& one) {
-      return (unhealthy ? one.health != Health::Healthy : internal || !one.isInternal) && matches(one.name);
+                          unhealthy = !parameter("unhealthy").empty()](const TopicStatus& topic) {
+      return (unhealthy ? topic.health != Health::Healthy : internal || !topic.isInternal) && matches(topic.name);
     };
-    return list(snapshot_->topics, "page", isShown, [this](const TopicStatus& one) { return topicRow(one); });
+    return list(snapshot_->topics, "page", isShown, [this](const TopicStatus& topic) { return topicRow(topic); });
   }
 
-  Json topicRow(const TopicStatus& one) const {
-    return {{"name", one.name},
-            {"id", one.id},
-            {"isInternal", one.isInternal},
-            {"health", toString(one.health)},
-            {"partitionCount", one.partitions.size()},
-            {"replicaCount", one.partitions.empty() ? 0 : one.partitions.front().replicas.size()},
-            {"records", exact(one.records)},
-            {"size", orNull(one.size)},
-            {"isSizePartial", one.isSizePartial},
-            {"schema", one.schemaText()},
-            {"rate", orNull(one.rate)},
-            {"trend", chart({Kind::TopicRate, subjectOf(one)}, kTrendPoints)}};
+  Json topicRow(const TopicStatus& topic) const {
+    return {{"name", topic.name},
+            {"id", topic.id},
+            {"isInternal", topic.isInternal},
+            {"health", toString(topic.health)},
+            {"partitionCount", topic.partitions.size()},
+            {"replicaCount", topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size()},
+            {"records", exact(topic.records)},
+            {"size", orNull(topic.size)},
+            {"isSizePartial", topic.isSizePartial},
+            {"schema", topic.schemaText()},
+            {"rate", orNull(topic.rate)},
+            {"trend", chart({Kind::TopicRate, subjectOf(topic)}, kTrendPoints)}};
   }
 
-  Json groupRow(const GroupStatus& one, inspect::MaybeOffset lag) const {
+  Json groupRow(const GroupStatus& group, inspect::MaybeOffset lag) const {
     Json findings = Json::array();
-    for (const auto& finding : one.findings) findings.push_back(finding.text);
-    if (findings.empty() && !one.error.empty()) findings.push_back(one.error);
-    return {{"id", one.id},
-            {"type", one.type},
-            {"state", one.state},
-            {"coordinator", orNull(one.coordinator)},
-            {"memberCount", one.state.empty() ? Json() : Json(one.members.size())},
+    for (const auto& finding : group.findings) findings.push_back(finding.text);
+    if (findings.empty() && !group.error.empty()) findings.push_back(group.error);
+    return {{"id", group.id},
+            {"type", group.type},
+            {"state", group.state},
+            {"coordinator", orNull(group.coordinator)},
+            {"memberCount", group.state.empty() ? Json() : Json(group.members.size())},
             {"lag", exact(lag)},
             {"findings", std::move(findings)},
-            {"trend", chart({Kind::GroupLag, one.id}, kTrendPoints)}};
+            {"trend", chart({Kind::GroupLag, group.id}, kTrendPoints)}};
   }
 
   /// Returns the part of a list that the parameter `pageKey` selects, counting from 1.

@@ -16,9 +16,9 @@ bool isInSync(const PartitionStatus& partition, std::int32_t node) {
                              [node](const auto& replica) { return replica.node == node && replica.isInSync; });
 }
 
-class Changes {
+class ChangeFinder {
  public:
-  Changes(const inspect::Snapshot& before, const inspect::Snapshot& now) : before_(before), now_(now) {}
+  ChangeFinder(const inspect::Snapshot& before, const inspect::Snapshot& now) : before_(before), now_(now) {}
 
   std::vector<Event> find() && {
     for (const NodeStatus& node : now_.nodes) compare(node);
@@ -95,7 +95,7 @@ std::int64_t millisOf(std::chrono::system_clock::time_point time) noexcept {
 }
 
 std::vector<Event> changesBetween(const inspect::Snapshot& before, const inspect::Snapshot& now) {
-  return Changes(before, now).find();
+  return ChangeFinder(before, now).find();
 }
 
 void Timeline::add(Event event) {

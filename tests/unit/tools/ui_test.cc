@@ -102,16 +102,16 @@ TEST(UiHistory, ARecreatedTopicStartsANewLine) {
 
 TEST(UiDemand, ReadsOnlyWhatIsInView) {
   const TimePoint start{1h};
-  Demand demand;
-  EXPECT_FALSE(demand.scope(start));
-  for (int i = 0; i < 20; ++i) demand.note({.groups = true, .topic = std::to_string(i)}, start + Millis(i));
-  const inspect::Scope scope = demand.scope(start + 1s).value();
+  PageSubscriptions subscriptions;
+  EXPECT_FALSE(subscriptions.scope(start));
+  for (int i = 0; i < 20; ++i) subscriptions.subscribe({.groups = true, .topic = std::to_string(i)}, start + Millis(i));
+  const inspect::Scope scope = subscriptions.scope(start + 1s).value();
   EXPECT_TRUE(covers(scope, {.groups = true, .topic = "19"}));
   EXPECT_FALSE(covers(scope, {.topic = "0"}));
   EXPECT_FALSE(covers(scope, {.offsets = true}));
   const inspect::Scope::Names none;
-  EXPECT_TRUE(demand.scope(start + 1min) == (inspect::Scope{none, none, none}));
-  EXPECT_FALSE(demand.scope(start + 1h));
+  EXPECT_TRUE(subscriptions.scope(start + 1min) == (inspect::Scope{none, none, none}));
+  EXPECT_FALSE(subscriptions.scope(start + 1h));
 }
 
 }  // namespace

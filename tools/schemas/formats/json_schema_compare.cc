@@ -128,7 +128,7 @@ class JsonComparison : private SchemaFacts {
   std::vector<std::string> run(Node reader, Node writer) {
     try {
       compare("#", reader, {writer});
-    } catch (const GiveUp& stop) {
+    } catch (const Undecidable& stop) {
       problems_.push_back(path_ + ": " + undecided(stop.what));
     }
     return std::move(problems_);
@@ -137,7 +137,7 @@ class JsonComparison : private SchemaFacts {
  private:
   void report(std::string_view change) {
     ++failures_;
-    spend(4, path_.size() + change.size());
+    countWork(4, path_.size() + change.size());
     if (trials_ > 0 || problems_.size() == kMaxIncompatibilities) return;
     std::string problem = fmt::format("{}: {}", path_, change);
     if (std::find(problems_.begin(), problems_.end(), problem) == problems_.end())
@@ -158,7 +158,7 @@ class JsonComparison : private SchemaFacts {
 
   /// Compares the schemas for one place in a value. A null reader accepts everything.
   void compare(const std::string& step, Node reader, const Nodes& writer, unsigned types = kAllTypes) {
-    spend(1 + writer.size(), step.size());
+    countWork(1 + writer.size(), step.size());
     if (!reader || std::any_of(writer.begin(), writer.end(), [&](Node part) { return same(reader, part); })) return;
     // A comparison that is under way counts as passed, which ends cycles. If it fails, all that relied on it is
     // forgotten.
@@ -190,7 +190,7 @@ class JsonComparison : private SchemaFacts {
       return;
     }
     for (const JsonTree& value : constants.empty() ? itemsOf(enums[0]) : std::span(constants[0], 1)) {
-      spend(1);
+      countWork(1);
       shape.value = &value;
       shape.types = types & typeBitOfValue(value);
       if (shape.types != 0 && checkTypes(reader, shape.types)) check(reader, shape);
@@ -208,8 +208,8 @@ class JsonComparison : private SchemaFacts {
 
   /// The caller has checked the shape's type.
   void check(Node reader, const Shape& shape) {
-    const Deeper deeper = descend();
-    spend(4 + 4 * shape.parts.size(), shape.value ? shape.value->text.size() : 0);
+    const DepthGuard depthGuard = descend();
+    countWork(4 + 4 * shape.parts.size(), shape.value ? shape.value->text.size() : 0);
     if (std::any_of(shape.parts.begin(), shape.parts.end(), [&](Node part) { return same(reader, part); })) return;
     if (Node target = targetOf(memberOf(reader, "$ref"))) check(target, shape);
     for (const JsonTree& part : itemsOf(memberOf(reader, "allOf"))) check(&part, shape);
@@ -225,7 +225,7 @@ class JsonComparison : private SchemaFacts {
 
   void checkChoice(const JsonTree& choice, const Shape& shape) {
     Nodes candidates;
-    spend(choice.items.size());
+    countWork(choice.items.size());
     for (const JsonTree& alternative : choice.items)
       if (typesOf(&alternative) & shape.types) candidates.push_back(&alternative);
     if (candidates.size() == 1) {
@@ -261,7 +261,7 @@ class JsonComparison : private SchemaFacts {
     for (Node allowed : {memberOf(reader, "enum"), memberOf(reader, "const")}) {
       if (!allowed) continue;
       const auto require = [&](const JsonTree& value) {
-        if (allowed->key == "enum" ? !lists(allowed, value) : spelling(*allowed) != spelling(value))
+        if (allowed->key == "enum" ? !lists(allowed, value) : canonicalText(*allowed) != canonicalText(value))
           report(fmt::format("the writer allows {}, but the reader's \"{}\" does not", excerptOf(value), allowed->key));
       };
       if (shape.value)
@@ -297,13 +297,13 @@ class JsonComparison : private SchemaFacts {
     if (!pattern) return;
     const Nodes written = shape.all("pattern");
     for (Node other : written)
-      if (spelling(*other) == spelling(*pattern)) return;
+      if (canonicalText(*other) == canonicalText(*pattern)) return;
     if (shape.value && matches(pattern->text, shape.value->text)) return;
     if (!written.empty()) {
       cannotJudge(R"(a change of "pattern")");
       return;
     }
-    report(fmt::format("only the reader requires the pattern {}", spelling(*pattern)));
+    report(fmt::format("only the reader requires the pattern {}", canonicalText(*pattern)));
   }
 
   void checkArray(Node reader, const Shape& shape) {
@@ -315,7 +315,7 @@ class JsonComparison : private SchemaFacts {
     const long double maxItems = limitOf(shape, {"maxItems", kArray, 1}).first;
     for (std::size_t i = 0; i <= count && static_cast<long double>(i) < maxItems; ++i) {
       Nodes written;
-      spend(shape.parts.size());
+      countWork(shape.parts.size());
       for (Node part : shape.parts)
         if (Node item = itemAt(part, i)) written.push_back(item);
       compare(count == 0 ? "/items" : fmt::format("/items/{}", i), itemAt(reader, i), written);
@@ -326,7 +326,7 @@ class JsonComparison : private SchemaFacts {
   Nodes propertyOf(const Nodes& schemas, const std::string& name) {
     Nodes found;
     for (Node schema : schemas) {
-      spend(1, name.size());
+      countWork(1, name.size());
       const std::size_t before = found.size();
       if (Node declared = memberOf(memberOf(schema, "properties"), name)) found.push_back(declared);
       for (const JsonTree& pattern : itemsOf(memberOf(schema, "patternProperties")))
@@ -341,7 +341,7 @@ class JsonComparison : private SchemaFacts {
     Node properties = memberOf(reader, "properties");
     const Nodes required = shape.all("required");
     for (const JsonTree& name : itemsOf(memberOf(reader, "required"))) {
-      spend(1, name.text.size());
+      countWork(1, name.text.size());
       if (!memberOf(memberOf(properties, name.text), "default") &&
           std::none_of(required.begin(), required.end(), [&](Node list) { return lists(list, name); }))
         report(fmt::format("only the reader requires property '{}', and it has no default", name.text));
@@ -412,7 +412,7 @@ class JsonComparison : private SchemaFacts {
   void checkDependency(const JsonTree& read, const Nodes& maps) {
     Nodes names;
     Nodes schemas;
-    spend(1 + maps.size());
+    countWork(1 + maps.size());
     for (Node written : Shape{maps}.all(read.key))
       (written->type == JsonType::Array ? names : schemas).push_back(written);
     if (read.type != JsonType::Array) {

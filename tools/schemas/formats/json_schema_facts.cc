@@ -7,9 +7,9 @@
 
 namespace klamm::formats {
 
-void SchemaFacts::spend(std::size_t steps, std::size_t bytes) {
+void SchemaFacts::countWork(std::size_t steps, std::size_t bytes) {
   steps_ += steps + bytes / kBytesPerStep;
-  if (steps_ > kMaxSteps) throw GiveUp();
+  if (steps_ > kMaxSteps) throw Undecidable();
 }
 
 Node SchemaFacts::targetOf(Node ref) const {
@@ -18,36 +18,36 @@ Node SchemaFacts::targetOf(Node ref) const {
   return nullptr;
 }
 
-std::string SchemaFacts::spelling(const JsonTree& value) {
+std::string SchemaFacts::canonicalText(const JsonTree& value) {
   if (value.type == JsonType::Number && std::abs(value.number) < 0x1p53) return fmt::format("{}", value.number + 0.0);
   std::string out;
   value.print(out);
-  spend(1 + value.items.size(), out.size());
+  countWork(1 + value.items.size(), out.size());
   return out;
 }
 
 bool SchemaFacts::lists(Node list, const JsonTree& value) {
   const auto [entry, isNew] = lists_.try_emplace(list);
   if (isNew)
-    for (const JsonTree& item : itemsOf(list)) entry->second.insert(spelling(item));
-  return entry->second.contains(spelling(value));
+    for (const JsonTree& item : itemsOf(list)) entry->second.insert(canonicalText(item));
+  return entry->second.contains(canonicalText(value));
 }
 
 bool SchemaFacts::matches(const std::string& pattern, const std::string& text) {
   auto known = patterns_.find(pattern);
   if (known == patterns_.end()) {
-    spend(kMaxSteps / 200);
+    countWork(kMaxSteps / 200);
     known = patterns_.emplace(pattern, serdes::JsonPattern::compile(pattern, patternBudget_)).first;
   }
   const auto& compiled = known->second;
-  if (!compiled) throw GiveUp{fmt::format("the pattern '{}'", pattern)};
-  spend(1, pattern.size() + text.size() * compiled->cost());
+  if (!compiled) throw Undecidable{fmt::format("the pattern '{}'", pattern)};
+  countWork(1, pattern.size() + text.size() * compiled->cost());
   return compiled->isFoundIn(text);
 }
 
 Nodes SchemaFacts::constraintsOf(Node schema) {
   Nodes found;
-  spend(1 + schema->items.size());
+  countWork(1 + schema->items.size());
   for (const JsonTree& keyword : schema->items)
     if (kindOfKeyword(keyword.key) > KeywordKind::Definitions) found.push_back(&keyword);
   return found;
@@ -60,7 +60,7 @@ bool SchemaFacts::same(Node first, Node second) {
     const auto [a, b] = queue[next++];
     if (same_.contains({a, b}) || !seen.emplace(a, b).second) continue;
     if (a->type != JsonType::Object || b->type != JsonType::Object) {
-      if (a->type != b->type || spelling(*a) != spelling(*b)) return false;
+      if (a->type != b->type || canonicalText(*a) != canonicalText(*b)) return false;
       continue;
     }
     const Nodes left = constraintsOf(a);
@@ -81,14 +81,14 @@ bool SchemaFacts::pairUp(const JsonTree& a, const JsonTree& b, Pairs& queue) {
     queue.emplace_back(targetOf(&a), targetOf(&b));
     return targetOf(&a) && targetOf(&b);
   }
-  if (!hasSubschemas(kind)) return spelling(a) == spelling(b);
+  if (!hasSubschemas(kind)) return canonicalText(a) == canonicalText(b);
   if (isSubschema(kind, a)) {
     queue.emplace_back(&a, &b);
     return true;
   }
   return std::equal(a.items.begin(), a.items.end(), b.items.begin(), b.items.end(),
                     [&](const JsonTree& x, const JsonTree& y) {
-                      spend(1, x.key.size());
+                      countWork(1, x.key.size());
                       queue.emplace_back(&x, &y);
                       return x.key == y.key;
                     });
@@ -97,17 +97,17 @@ bool SchemaFacts::pairUp(const JsonTree& a, const JsonTree& b, Pairs& queue) {
 bool SchemaFacts::sameDocuments() {
   return std::equal(reader_.documents.begin(), reader_.documents.end(), writer_.documents.begin(),
                     writer_.documents.end(),
-                    [&](const JsonTree& a, const JsonTree& b) { return spelling(a) == spelling(b); });
+                    [&](const JsonTree& a, const JsonTree& b) { return canonicalText(a) == canonicalText(b); });
 }
 
 std::vector<Shape> SchemaFacts::narrow(std::vector<Shape> shapes, Node schema) {
-  const Deeper deeper = descend();
-  spend(1);
+  const DepthGuard depthGuard = descend();
+  countWork(1);
   if (isFalse(schema) || shapes.empty()) return {};
   if (Node negated = memberOf(schema, "not"); negated && !isFalse(negated) && constraintsOf(negated).empty()) return {};
   for (Shape& shape : shapes) {
     shape.parts.push_back(schema);
-    spend(shape.parts.size());
+    countWork(shape.parts.size());
     if (Node type = memberOf(schema, "type")) shape.types &= typeBitsOf(*type);
   }
   if (Node target = targetOf(memberOf(schema, "$ref"))) shapes = narrow(std::move(shapes), target);
@@ -117,7 +117,7 @@ std::vector<Shape> SchemaFacts::narrow(std::vector<Shape> shapes, Node schema) {
     for (Shape& shape : shapes) shape.fromAnyOf |= choice->key == "anyOf" && choice->items.size() > 1;
     std::vector<Shape> split;
     for (const JsonTree& alternative : choice->items) {
-      spend(shapes.size());
+      countWork(shapes.size());
       for (Shape& shape : narrow(shapes, &alternative)) split.push_back(std::move(shape));
     }
     shapes = std::move(split);

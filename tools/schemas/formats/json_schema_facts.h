@@ -42,30 +42,30 @@ struct Shape {
 };
 
 /// Answers questions about the parts of two schemas, and caches the answers. Nested alternatives multiply, so it counts
-/// all work, and throws GiveUp beyond kMaxSteps. Threading: one thread.
+/// all work, and throws Undecidable beyond kMaxSteps. Threading: one thread.
 class SchemaFacts {
  public:
-  struct GiveUp {
+  struct Undecidable {
     std::string what = "schemas this complex";
   };
-  struct Deeper {
-    explicit Deeper(int& counter) : depth(++counter) {
-      if (depth > kMaxComparisonDepth) throw GiveUp();
+  struct DepthGuard {
+    explicit DepthGuard(int& counter) : depth(++counter) {
+      if (depth > kMaxComparisonDepth) throw Undecidable();
     }
-    ~Deeper() { --depth; }
+    ~DepthGuard() { --depth; }
     int& depth;
   };
 
   SchemaFacts(const JsonSchemaGraph& reader, const JsonSchemaGraph& writer) : reader_(reader), writer_(writer) {}
 
   /// Counts one level of recursion while the result lives.
-  [[nodiscard]] Deeper descend() { return Deeper(depth_); }
-  /// Counts work, and throws GiveUp if there is too much.
-  void spend(std::size_t steps, std::size_t bytes = 0);
+  [[nodiscard]] DepthGuard descend() { return DepthGuard(depth_); }
+  /// Counts work, and throws Undecidable if there is too much.
+  void countWork(std::size_t steps, std::size_t bytes = 0);
   /// Returns the schema for a value of "$ref", or null.
   [[nodiscard]] Node targetOf(Node ref) const;
   /// Returns a text that is the same for equal values, such as 1 and 1.0.
-  std::string spelling(const JsonTree& value);
+  std::string canonicalText(const JsonTree& value);
   /// Returns true if an array contains the value.
   bool lists(Node list, const JsonTree& value);
   bool matches(const std::string& pattern, const std::string& text);

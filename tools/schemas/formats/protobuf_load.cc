@@ -217,14 +217,14 @@ bool keepsValues(Field::Type used, Field::Type other) {
 
 /// Compares an unused version of a file with the types in a pool. Versions may add, remove and rename fields and enum
 /// values. A name must keep its number, and a field's number must keep its encoding.
-class UnusedFile {
+class UnusedFileComparison {
  public:
   struct Conflict {
     std::string name;
     const pb::FileDescriptor* usedFile;
   };
 
-  UnusedFile(const pb::FileDescriptorProto& file, const pb::DescriptorPool& pool) : pool_(pool) {
+  UnusedFileComparison(const pb::FileDescriptorProto& file, const pb::DescriptorPool& pool) : pool_(pool) {
     const std::string prefix = file.package().empty() ? "" : file.package() + '.';
     for (const auto& type : file.message_type()) addMessage(type, prefix + type.name());
     for (const auto& type : file.enum_type()) enums_.emplace(prefix + type.name(), &type);
@@ -323,7 +323,7 @@ class ProtoLoader {
 
   Status checkUnused(const Import& import) {
     KLAMM_TRY_ASSIGN(const pb::FileDescriptorProto file, parse(import.name, import.text, /*isImport=*/true));
-    const auto conflict = UnusedFile(file, *pool_).findConflict();
+    const auto conflict = UnusedFileComparison(file, *pool_).findConflict();
     if (!conflict) return {};
     const auto origin = origins_.find(std::string(conflict->usedFile->name()));
     return invalidSchema(fmt::format("{} is defined twice, in {} and differently in {}; use one definition",

@@ -188,7 +188,7 @@ class ProtoPrinter {
       std::sort(fields.begin(), fields.end(), [](const Field* a, const Field* b) { return a->number() < b->number(); });
     if (isForIdentity_)
       std::stable_partition(fields.begin(), fields.end(),
-                            [](const Field* one) { return one->type() != Field::TYPE_GROUP; });
+                            [](const Field* member) { return member->type() != Field::TYPE_GROUP; });
     return fields;
   }
 

@@ -13,9 +13,9 @@ namespace klamm::formats {
 namespace {
 
 #if GOOGLE_PROTOBUF_VERSION < 4022000
-using Silence = pb::LogSilencer;
+using ProtobufLogSilencer = pb::LogSilencer;
 #else
-struct [[maybe_unused]] Silence {};  // these versions log through Abseil, which the application configures
+struct [[maybe_unused]] ProtobufLogSilencer {};  // these versions log through Abseil, which the application configures
 #endif
 
 using MessageProtos = pb::RepeatedPtrField<pb::DescriptorProto>;
@@ -41,17 +41,17 @@ class ProtobufFormat final : public ParsedSchema {
   }
 
   [[nodiscard]] std::string text(bool normalize) const override {
-    const Silence silence;
+    const ProtobufLogSilencer silencer;
     return normalize && !normalizedText_.empty() ? normalizedText_ : printProto(file_, normalize);
   }
 
   [[nodiscard]] std::string identity() const override {
-    const Silence silence;
+    const ProtobufLogSilencer silencer;
     return printProtoIdentity(file_);
   }
 
   [[nodiscard]] std::string serialized() const override {
-    const Silence silence;
+    const ProtobufLogSilencer silencer;
     pb::FileDescriptorProto proto;
     file_.CopyTo(&proto);
     orderAsJava(proto);
@@ -94,13 +94,13 @@ class ProtobufFormat final : public ParsedSchema {
 
   [[nodiscard]] Result<std::string> toJson(BytesView payload, const MessagePath& message,
                                            std::size_t maxBytes) const override {
-    const Silence silence;
+    const ProtobufLogSilencer silencer;
     KLAMM_TRY_ASSIGN(const auto* type, typeAt(message));
     return protoToJson(*type, asText(payload), maxBytes);
   }
 
   [[nodiscard]] Status fromJson(std::string_view json, const MessagePath& message, Bytes& out) const override {
-    const Silence silence;
+    const ProtobufLogSilencer silencer;
     KLAMM_TRY_ASSIGN(const auto* type, typeAt(message));
     KLAMM_TRY_ASSIGN(const std::string payload, protoFromJson(*type, json));
     appendPayload(payload, out);
@@ -148,7 +148,7 @@ class ProtobufFormat final : public ParsedSchema {
 }  // namespace
 
 ParseResult parseProtobuf(const serdes::SchemaSource& source) try {
-  const Silence silence;
+  const ProtobufLogSilencer silencer;
   KLAMM_TRY_ASSIGN(ProtoFile loaded, loadProto(source.text, source.imports));
   std::string normalizedText;
   if (loaded.countedMapEntries) {
