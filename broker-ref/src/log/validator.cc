@@ -62,7 +62,7 @@ std::vector<RecordError> collectRecordErrors(const RecordBatchView& batch, const
   constexpr std::size_t kMaxHeldBytes = 64U << 20;
   const bool isTimestampError = verdict.error.code() == ErrorCode::InvalidTimestamp;
   if (verdict.badRecord < 0 || (!isTimestampError && !rules.requiresKey)) return errors;
-  const std::size_t limit = std::min<std::uint64_t>(rules.maxDecompressed, kMaxHeldBytes);
+  const std::size_t limit = std::min<std::uint64_t>(rules.maxDecompressedBatchBytes, kMaxHeldBytes);
   auto records = batch.records(limit);
   isUnfinished = !records && records.error().code() == ErrorCode::MessageTooLarge && limit < kMaxHeldBytes;
   if (!records) return errors;
@@ -112,7 +112,7 @@ Result<RecordBatchView> inTopicCodec(const RecordBatchView& batch, const AppendO
                                      const LogConfig& config, std::string_view name, bool& isUnfinished) {
   const auto& target = config.compression;
   if (!target || static_cast<int>(target->type) == batch.header().compressionId()) return batch;
-  const bool isOnLoop = options.maxDecompressed <= kMaxDecompressedInPlace;
+  const bool isOnLoop = options.maxDecompressedBatchBytes <= kMaxDecompressedInPlace;
   std::size_t limit = maxRewrittenBytes(config.maxMessageBytes);
   if (isOnLoop)
     limit = maxRecompressedInPlace(*target);
@@ -143,9 +143,9 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
       .nowMillis = options.nowMillis,
       .timestampBeforeMaxMillis = isMarker(header) ? INT64_MAX : config.messageTimestampBeforeMaxMs,
       .timestampAfterMaxMillis = fromClient ? config.messageTimestampAfterMaxMs : INT64_MAX,
-      .maxDecompressedBytes = config.maxDecompressedMessageBytes,
+      .maxDecompressedRecordBytes = config.maxDecompressedMessageBytes,
       .fromClient = fromClient,
-      .maxDecompressed = fromClient ? std::min(options.maxDecompressed, cleanable) : UINT64_MAX};
+      .maxDecompressedBatchBytes = fromClient ? std::min(options.maxDecompressedBatchBytes, cleanable) : UINT64_MAX};
   record::ValidationResult verdict = record::validateBatch(batch, rules);
   if (verdict.error) {
     out.isUnfinished = verdict.isUnfinished;

@@ -20,7 +20,7 @@ namespace klamm::broker::log {
 enum class AppendOrigin { Client, Coordinator, RaftLeader, Replication };
 
 /// Maximum decompressed size of a client batch. Apache Kafka has no such limit.
-inline constexpr std::uint64_t kMaxDecompressedBytes = std::uint64_t{1} << 30;
+inline constexpr std::uint64_t kMaxDecompressedBatchBytes = std::uint64_t{1} << 30;
 /// Maximum bytes to decompress on the loop. Takes a few milliseconds.
 inline constexpr std::uint64_t kMaxDecompressedInPlace = std::uint64_t{4} << 20;
 
@@ -31,7 +31,7 @@ struct AppendOptions {
   std::int32_t leaderEpoch = 0;
   std::int64_t nowMillis = 0;  ///< wall clock
   /// Applies to client batches; see BatchValidation::isUnfinished.
-  std::uint64_t maxDecompressed = kMaxDecompressedBytes;
+  std::uint64_t maxDecompressedBatchBytes = kMaxDecompressedBatchBytes;
   /// An earlier result of validateForAppend(), which the append consumes. If null, the append validates.
   BatchValidation* checked = nullptr;
   const record::RecordBatchView* parsed = nullptr;  ///< the result of onlyBatch(), if the caller has it
@@ -64,7 +64,8 @@ struct StampedBatch {
 
 struct BatchValidation {
   Error error = {};
-  bool isUnfinished = false;  ///< too slow for the loop, or stopped at options.maxDecompressed; `error` is also set
+  bool isUnfinished =
+      false;  ///< too slow for the loop, or stopped at options.maxDecompressedBatchBytes; `error` is also set
   std::vector<RecordError> recordErrors = {};
   std::vector<StampedBatch> batches = {};
 };

@@ -80,7 +80,7 @@ log::AppendResult Partition::append(const Buffer& batches, std::int16_t required
                                        assignment_.isr.size(), minInSync))};
   }
   options.leaderEpoch = assignment_.leaderEpoch;
-  options.maxDecompressed = log::kMaxDecompressedInPlace;
+  options.maxDecompressedBatchBytes = log::kMaxDecompressedInPlace;
   log::AppendResult result = log_.appendAsLeader(batches, options);
   if (result.marker)
     for (const auto& listener : std::vector(listeners_)) listener->onMarker(*result.marker, result.lastOffset);

@@ -122,8 +122,8 @@ ValidationResult refuse(ErrorCode code, std::string why, std::int32_t record = -
 
 ValidationResult overLimit(const ValidationRules& rules) {
   ValidationResult result =
-      refuse(ErrorCode::InvalidRecord,
-             "the batch holds more than " + std::to_string(rules.maxDecompressed) + " bytes once it is decompressed");
+      refuse(ErrorCode::InvalidRecord, "the batch holds more than " + std::to_string(rules.maxDecompressedBatchBytes) +
+                                           " bytes once it is decompressed");
   result.isUnfinished = true;
   return result;
 }
@@ -189,8 +189,9 @@ ValidationResult validateBatch(const RecordBatchView& batch, const ValidationRul
   const Buffer payload = batch.payload();
   const auto stream = compress::openStream(static_cast<CompressionType>(header.compressionId()), payload);
   const bool isCompressed = header.isCompressed();
-  StreamReader reader(*stream, isCompressed ? rules.maxDecompressed : std::numeric_limits<std::uint64_t>::max());
-  const std::int64_t limit = isCompressed ? rules.maxDecompressedBytes : std::numeric_limits<std::int64_t>::max();
+  StreamReader reader(*stream,
+                      isCompressed ? rules.maxDecompressedBatchBytes : std::numeric_limits<std::uint64_t>::max());
+  const std::int64_t limit = isCompressed ? rules.maxDecompressedRecordBytes : std::numeric_limits<std::int64_t>::max();
   ValidationResult result;
   for (std::int32_t index = 0; index < header.count; ++index) {
     RecordSummary record;

@@ -17,18 +17,18 @@ struct ValidationRules {
   /// message.timestamp.before.max.ms.
   std::int64_t timestampBeforeMaxMillis = std::numeric_limits<std::int64_t>::max();
   std::int64_t timestampAfterMaxMillis = std::numeric_limits<std::int64_t>::max();  ///< message.timestamp.after.max.ms
-  std::int64_t maxDecompressedBytes =
+  std::int64_t maxDecompressedRecordBytes =
       std::numeric_limits<std::int64_t>::max();  ///< limit per record in a compressed batch
   bool fromClient = true;                        ///< false for the broker's own batches: control batches are allowed
   /// Validation stops after decompressing about this many bytes. A batch of a few KB can expand to gigabytes.
-  std::uint64_t maxDecompressed = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t maxDecompressedBatchBytes = std::numeric_limits<std::uint64_t>::max();
 };
 
 /// The result of validation. Threading: value type.
 struct ValidationResult {
   Error error = {};                             ///< unset if the batch may be appended
   std::int32_t badRecord = -1;                  ///< index of the invalid record, or -1 for a batch-level error
-  bool isUnfinished = false;                    ///< stopped at maxDecompressed; `error` is also set
+  bool isUnfinished = false;                    ///< stopped at maxDecompressedBatchBytes; `error` is also set
   std::int64_t maxTimestamp = kNoTimestamp;     ///< the largest record timestamp for CreateTime, otherwise nowMillis
   std::int64_t offsetDeltaOfMaxTimestamp = -1;  ///< offset delta of the first record with maxTimestamp
 };

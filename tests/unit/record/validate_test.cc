@@ -216,14 +216,14 @@ TEST(ValidateBatch, StopsAtDecompressionLimit) {
   for (const auto type :
        {CompressionType::Gzip, CompressionType::Lz4, CompressionType::Zstd, CompressionType::Snappy}) {
     const auto batch = RecordBatchView::parse(tenMegabytes(type));
-    const ValidationResult stopped = validateBatch(*batch, {.maxDecompressed = 1'000'000});
+    const ValidationResult stopped = validateBatch(*batch, {.maxDecompressedBatchBytes = 1'000'000});
     EXPECT_TRUE(stopped.error);
     EXPECT_TRUE(stopped.isUnfinished);
-    const ValidationResult whole = validateBatch(*batch, {.maxDecompressed = 20'000'000});
+    const ValidationResult whole = validateBatch(*batch, {.maxDecompressedBatchBytes = 20'000'000});
     EXPECT_FALSE(whole.error) << whole.error.message();
   }
   const auto plain = RecordBatchView::parse(tenMegabytes(CompressionType::None));
-  EXPECT_FALSE(validateBatch(*plain, {.maxDecompressed = 1}).error) << "there is nothing to decompress";
+  EXPECT_FALSE(validateBatch(*plain, {.maxDecompressedBatchBytes = 1}).error) << "there is nothing to decompress";
 }
 
 }  // namespace
