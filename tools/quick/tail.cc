@@ -16,7 +16,7 @@
 #include "common/styled_text.h"
 #include "common/terminal.h"
 #include "inspect/topic_reader.h"
-#include "quick/follower.h"
+#include "quick/live_reader.h"
 #include "quick/record_printer.h"
 #include "quick/topic_check.h"
 #include "quick/whole_writes.h"

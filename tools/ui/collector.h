@@ -8,8 +8,8 @@
 #include "base/thread.h"
 #include "inspect/inspector.h"
 #include "inspect/topic_details.h"
-#include "ui/demand.h"
 #include "ui/history.h"
+#include "ui/page_subscriptions.h"
 #include "ui/timeline.h"
 
 namespace klamm::tools::ui {

@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
-#include "ui/demand.h"
 #include "ui/history.h"
+#include "ui/page_subscriptions.h"
 #include "ui/timeline.h"
 
 namespace klamm::tools::ui {

@@ -1,4 +1,4 @@
-#include "quick/follower.h"
+#include "quick/live_reader.h"
 
 #include <algorithm>
 #include <utility>

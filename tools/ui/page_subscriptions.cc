@@ -1,4 +1,4 @@
-#include "ui/demand.h"
+#include "ui/page_subscriptions.h"
 
 #include <algorithm>
 
