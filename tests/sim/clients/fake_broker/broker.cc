@@ -5,6 +5,11 @@
 #include <utility>
 
 #include "sim/clients/fake_broker/cluster.h"
+#include "sim/clients/fake_broker/group_requests.h"
+#include "sim/clients/fake_broker/metadata.h"
+#include "sim/clients/fake_broker/offsets.h"
+#include "sim/clients/fake_broker/topic_requests.h"
+#include "sim/clients/fake_broker/transactions.h"
 
 namespace klamm::sim {
 
@@ -12,14 +17,14 @@ using protocol::ApiKey;
 
 void Broker::onMetadataChanged() {
   if (!isHealthy()) return;
-  completeReplicated();
-  retryFetches();
+  produceHandler_.completeReplicated();
+  fetchHandler_.retryFetches();
 }
 
 void Broker::onReplicated(std::int32_t index) {
   if (!isHealthy()) return;
-  completeReplicated();
-  retryFetches(index);
+  produceHandler_.completeReplicated();
+  fetchHandler_.retryFetches(index);
 }
 
 // ---- life -----------------------------------------------------------------------------------------------------------
@@ -28,9 +33,8 @@ void Broker::end() {
   running_ = false;
   frozen_ = false;
   channels_.clear();
-  fetches_.clear();
-  unreplicated_.clear();
-  sessions_.clear();
+  fetchHandler_.clear();
+  produceHandler_.clear();
 }
 
 void Broker::thaw() {
@@ -98,59 +102,59 @@ void Broker::dispatch(const RequestPtr& request) {
   cluster_.onRequest(*request);
   switch (request->api()) {
     case ApiKey::ApiVersions:
-      onApiVersions(request);
+      handleApiVersions(*this, request);
       return;
     case ApiKey::Metadata:
-      onMetadata(request);
+      handleMetadata(*this, request);
       return;
     case ApiKey::FindCoordinator:
-      onFindCoordinator(request);
+      handleFindCoordinator(*this, request);
       return;
     case ApiKey::InitProducerId:
-      onInitProducerId(request);
+      handleInitProducerId(*this, request);
       return;
     case ApiKey::Produce:
-      onProduce(request);
+      produceHandler_.handle(request);
       return;
     case ApiKey::Fetch:
-      onFetch(request);
+      fetchHandler_.handle(request);
       return;
     case ApiKey::ListOffsets:
-      onListOffsets(request);
+      handleListOffsets(*this, request);
       return;
     case ApiKey::OffsetForLeaderEpoch:
-      onLeaderEpoch(request);
+      handleOffsetForLeaderEpoch(*this, request);
       return;
     case ApiKey::DescribeProducers:
-      onDescribeProducers(request);
+      handleDescribeProducers(*this, request);
       return;
     case ApiKey::CreateTopics:
-      onCreateTopics(request);
+      handleCreateTopics(*this, request);
       return;
     case ApiKey::DeleteTopics:
-      onDeleteTopics(request);
+      handleDeleteTopics(*this, request);
       return;
     case ApiKey::CreatePartitions:
-      onCreatePartitions(request);
+      handleCreatePartitions(*this, request);
       return;
     case ApiKey::DescribeConfigs:
-      onDescribeConfigs(request);
+      handleDescribeConfigs(*this, request);
       return;
     case ApiKey::AddPartitionsToTxn:
     case ApiKey::AddOffsetsToTxn:
     case ApiKey::TxnOffsetCommit:
     case ApiKey::EndTxn:
-      onTransactionRequest(request);
+      handleTransactionRequest(*this, request);
       return;
     default:
-      onGroupRequest(request);
+      handleGroupRequest(*this, request);
       return;
   }
 }
 
 // ---- responses ------------------------------------------------------------------------------------------------------
 
-bool Broker::onceIn(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
+bool Broker::onceIn(std::uint32_t times) { return times != 0 && cluster_.world().scenarioRandom().below(times) == 0; }
 
 void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
   if (frozen_) {
@@ -242,6 +246,11 @@ Broker::LeaderLookup Broker::lookUpLeader(const Topic* topic, std::int32_t index
 bool Broker::isDeposed(const Uuid& topic, std::int32_t index) const {
   const Partition* now = cluster_.image().partition(topic, index);
   return now == nullptr || now->leader != id_ || now->epoch != image_->partition(topic, index)->epoch;
+}
+
+ErrorCode Broker::coordinatorError(ApiKey api) {
+  if (image_->coordinator != id_ || cluster_.image().coordinator != id_) return ErrorCode::NotCoordinator;
+  return injectedError(api);
 }
 
 }  // namespace klamm::sim

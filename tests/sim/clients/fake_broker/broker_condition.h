@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // The faults that a broker currently injects.
 
 #include <cstdint>

@@ -57,7 +57,8 @@ void Cluster::notifyBrokers() {
 /// The old leader's unreplicated records are either lost or already on the new leader.
 void Cluster::lead(Partition& partition, int leader) {
   partition.leader = leader;
-  partition.log->endEpoch(partition.epoch++);
+  partition.log->endEpoch(partition.epoch);
+  ++partition.epoch;
   if (world_.scenarioRandom().below(2) == 0)
     partition.log->truncate();
   else
@@ -91,8 +92,8 @@ void Cluster::grow(const Image& image, Topic& topic, int partitions) {
 
 void Cluster::createTopic(const std::string& name, int partitions) {
   auto next = edit();
-  Topic& topic = next->topics[name] = {
-      .name = name, .id = Uuid::random(world_.scenarioRandom()), .maxMessageBytes = settings_.maxMessageBytes};
+  Topic& topic = next->topics[name];
+  topic = {.name = name, .id = Uuid::random(world_.scenarioRandom()), .maxMessageBytes = settings_.maxMessageBytes};
   grow(*next, topic, partitions);
   world_.trace().logEvent("topic {} is created with {} partitions, id {}", name, partitions, topic.id.toString());
   publish(std::move(next));
@@ -118,7 +119,8 @@ void Cluster::setMaxMessageBytes(const std::string& name, std::size_t bytes) {
 
 void Cluster::deleteTopic(const std::string& name) {
   auto next = edit();
-  if (next->topics.erase(name) == 0) return;
+  if (!next->topics.contains(name)) return;
+  next->topics.erase(name);
   world_.trace().logEvent("topic {} is deleted", name);
   publish(std::move(next));
 }

@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // A scripted Kafka cluster: the controller's decisions and the brokers.
 
 #include <functional>

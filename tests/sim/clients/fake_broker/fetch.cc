@@ -1,4 +1,4 @@
-// Fetch: long polls for records below the high watermark.
+#include "sim/clients/fake_broker/fetch.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,39 +9,41 @@ namespace klamm::sim {
 
 using protocol::FetchResponse;
 
-struct Broker::DelayedFetch {
+struct FetchHandler::DelayedFetch {
   RequestPtr request;
   protocol::FetchRequest body;
   FetchSessions::Opened opened;
   TimePoint deadline;
 };
 
-void Broker::onFetch(const RequestPtr& request) {
+void FetchHandler::handle(const RequestPtr& request) {
   auto body = request->body<protocol::FetchRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
     return;
   }
-  if (onceIn(condition.errorOnceIn)) sessions_.clear();  // simulates eviction by other clients
-  const FetchSessions::Opened opened = sessions_.open(*body, cluster_.settings().hasSessions);
+  if (broker_.onceIn(broker_.condition.errorOnceIn)) sessions_.clear();  // simulates eviction by other clients
+  const FetchSessions::Opened opened = sessions_.open(*body, broker_.cluster().settings().hasSessions);
   if (opened.error != ErrorCode::None) {
-    respond(request, FetchResponse{.errorCode = opened.error});
+    broker_.respond(request, FetchResponse{.errorCode = opened.error});
     return;
   }
-  cluster_.onFetch(*request, *opened.session);
-  const TimePoint deadline = cluster_.world().now() + Millis(body->maxWaitMs);
+  broker_.cluster().onFetch(*request, *opened.session);
+  const TimePoint deadline = broker_.cluster().world().now() + Millis(body->maxWaitMs);
   auto fetch = std::make_shared<DelayedFetch>(
       DelayedFetch{.request = request, .body = *std::move(body), .opened = opened, .deadline = deadline});
   if (tryFetch(*fetch, fetch->opened.session->partitions.empty())) return;
   fetches_.push_back(fetch);
-  cluster_.world().at(deadline, [this, weak = std::weak_ptr(fetch)] {
+  broker_.cluster().world().at(deadline, [this, weak = std::weak_ptr(fetch)] {
     const auto late = weak.lock();
-    if (late == nullptr || frozen_ || std::erase(fetches_, late) == 0) return;
+    if (late == nullptr || broker_.isFrozen()) return;
+    const bool wasWaiting = std::erase(fetches_, late) != 0;
+    if (!wasWaiting) return;
     (void)tryFetch(*late, true);
   });
 }
 
-void Broker::retryFetches(std::optional<std::int32_t> index) {
+void FetchHandler::retryFetches(std::optional<std::int32_t> index) {
   const auto isConcerned = [index](const FetchSession::Partition& partition) {
     return partition.requested.partition == index;
   };
@@ -49,12 +51,12 @@ void Broker::retryFetches(std::optional<std::int32_t> index) {
   for (const auto& fetch : waiting) {
     const auto& partitions = fetch->opened.session->partitions;
     if (index && std::none_of(partitions.begin(), partitions.end(), isConcerned)) continue;
-    const bool isLate = cluster_.world().now() >= fetch->deadline;  // expired while the broker was frozen
+    const bool isLate = broker_.cluster().world().now() >= fetch->deadline;  // expired while the broker was frozen
     if (tryFetch(*fetch, isLate)) std::erase(fetches_, fetch);
   }
 }
 
-bool Broker::tryFetch(DelayedFetch& fetch, bool isLast) {
+bool FetchHandler::tryFetch(DelayedFetch& fetch, bool isLast) {
   FetchSession& session = *fetch.opened.session;
   std::size_t bytes = 0;
   bool isUrgent = isLast;
@@ -80,53 +82,57 @@ bool Broker::tryFetch(DelayedFetch& fetch, bool isLast) {
     partition.lastHighWatermark = read[i].errorCode == ErrorCode::None ? read[i].highWatermark : -1;
     if (fetch.opened.isFull || hasChanged)
       addPartition(response, partition, std::move(read[i]), fetch.request->version());
-    (hasRecords ? served : others).push_back(std::move(partition));
+    auto& destination = hasRecords ? served : others;
+    destination.push_back(std::move(partition));
   }
   others.insert(others.end(), served.begin(), served.end());  // served partitions go last next time
   session.partitions = std::move(others);
-  respond(fetch.request, std::move(response));
+  broker_.respond(fetch.request, std::move(response));
   return true;
 }
 
-void Broker::addPartition(FetchResponse& response, const FetchSession::Partition& partition,
-                          FetchResponse::PartitionData data, std::int16_t version) const {
+void FetchHandler::addPartition(FetchResponse& response, const FetchSession::Partition& partition,
+                                FetchResponse::PartitionData data, std::int16_t version) const {
   if (const std::int32_t leader = data.currentLeader.leaderId; leader >= 0 && version >= 16)
-    response.nodeEndpoints.push_back({.nodeId = leader, .host = cluster_.hostOf(leader), .port = Cluster::kPort});
+    response.nodeEndpoints.push_back(
+        {.nodeId = leader, .host = broker_.cluster().hostOf(leader), .port = Cluster::kPort});
   if (response.responses.empty() || response.responses.back().topic != partition.topic ||
       response.responses.back().topicId != partition.topicId)
     response.responses.push_back({.topic = partition.topic, .topicId = partition.topicId});
   response.responses.back().partitions.push_back(std::move(data));
 }
 
-FetchResponse::PartitionData Broker::readPartition(const FetchSession::Partition& partition, const DelayedFetch& fetch,
-                                                   std::size_t taken) {
+FetchResponse::PartitionData FetchHandler::readPartition(const FetchSession::Partition& partition,
+                                                         const DelayedFetch& fetch, std::size_t taken) {
   FetchResponse::PartitionData data;
   data.partitionIndex = partition.requested.partition;
   data.highWatermark = -1;
   data.records = BufferChain();
   const bool byId = fetch.request->version() >= 13;
-  const Topic* topic = byId ? image_->topic(partition.topicId) : image_->topic(partition.topic);
-  const LeaderLookup lookup =
-      this->lookUpLeader(topic, partition.requested.partition, partition.requested.currentLeaderEpoch, byId);
+  const Topic* topic = byId ? broker_.image().topic(partition.topicId) : broker_.image().topic(partition.topic);
+  const Broker::LeaderLookup lookup =
+      broker_.lookUpLeader(topic, partition.requested.partition, partition.requested.currentLeaderEpoch, byId);
   data.errorCode = lookup.error;
-  const bool isFollower = lookup.error == ErrorCode::NotLeaderOrFollower && cluster_.settings().hasRacks;
+  const bool isFollower = lookup.error == ErrorCode::NotLeaderOrFollower && broker_.cluster().settings().hasRacks;
   if (isFollower) data.errorCode = ErrorCode::None;  // consumers may read from any replica
-  if (data.errorCode == ErrorCode::None) data.errorCode = injectedError(protocol::ApiKey::Fetch);
+  if (data.errorCode == ErrorCode::None) data.errorCode = broker_.injectedError(protocol::ApiKey::Fetch);
   if ((lookup.error == ErrorCode::NotLeaderOrFollower || lookup.error == ErrorCode::FencedLeaderEpoch) && !isFollower)
     data.currentLeader = {.leaderId = lookup.partition->leader, .leaderEpoch = lookup.partition->epoch};
   if (data.errorCode != ErrorCode::None) return data;
   const PartitionLog& log = *lookup.partition->log;
-  const bool lags = isFollower && onceIn(condition.errorOnceIn);  // it was down and has not caught up yet
+  const bool lags =
+      isFollower && broker_.onceIn(broker_.condition.errorOnceIn);  // it was down and has not caught up yet
   if (lags || partition.requested.fetchOffset < log.start() || partition.requested.fetchOffset > log.end()) {
     data.errorCode = ErrorCode::OffsetOutOfRange;
     return data;
   }
-  data.highWatermark = data.lastStableOffset = log.highWatermark();
+  data.highWatermark = log.highWatermark();
+  data.lastStableOffset = data.highWatermark;
   data.logStartOffset = log.start();
-  if (!isFollower && !fetch.body.rackId.empty() && fetch.body.rackId != std::to_string(id_)) {
+  if (!isFollower && !fetch.body.rackId.empty() && fetch.body.rackId != std::to_string(broker_.id())) {
     for (const int replica : lookup.partition->replicas) {
-      if (std::to_string(replica) == fetch.body.rackId && image_->alive.contains(replica) &&
-          cluster_.settings().hasRacks) {
+      if (std::to_string(replica) == fetch.body.rackId && broker_.image().alive.contains(replica) &&
+          broker_.cluster().settings().hasRacks) {
         data.preferredReadReplica = replica;
         return data;
       }

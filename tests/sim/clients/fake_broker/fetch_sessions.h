@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // The fetch sessions that a broker keeps between requests (KIP-227).
 
 #include <cstdint>

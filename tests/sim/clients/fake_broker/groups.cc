@@ -21,7 +21,8 @@ ErrorCode Group::check(const std::string& member, std::int32_t generation) const
 void Group::join(const protocol::JoinGroupRequest& request, const std::string& client,
                  Reply<protocol::JoinGroupResponse> reply) {
   if (request.memberId.empty()) {
-    const std::string id = client + "-" + std::to_string(++lastMember_);
+    ++lastMember_;
+    const std::string id = client + "-" + std::to_string(lastMember_);
     members_.erase(id);
     reply({.errorCode = ErrorCode::MemberIdRequired, .memberId = id});
     return;

@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // The groups of a cluster, as the coordinator of the classic protocol keeps them.
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // The controller's metadata. Each broker receives it after a delay.
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Requests that describe the broker and the cluster.
+#include "sim/clients/fake_broker/metadata.h"
 
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
@@ -8,7 +8,7 @@
 
 namespace klamm::sim {
 
-void Broker::onApiVersions(const RequestPtr& request) {
+void handleApiVersions(Broker& broker, const RequestPtr& request) {
   protocol::ApiVersionsResponse response;
   for (const protocol::ApiInfo& api : protocol::allApis()) {
     const protocol::Versions versions = api.announcedVersions();
@@ -17,7 +17,7 @@ void Broker::onApiVersions(const RequestPtr& request) {
       response.apiKeys.push_back({static_cast<std::int16_t>(api.key), static_cast<std::int16_t>(versions.first),
                                   static_cast<std::int16_t>(versions.last)});
   }
-  respond(request, std::move(response));
+  broker.respond(request, std::move(response));
 }
 
 namespace {
@@ -36,15 +36,17 @@ Response::MetadataResponseTopic describe(const Image& image, const Topic& topic)
     result.leaderEpoch = partition.epoch;
     if (partition.leader == kNoBroker) result.errorCode = ErrorCode::LeaderNotAvailable;
     result.replicaNodes.assign(partition.replicas.begin(), partition.replicas.end());
-    for (const int replica : partition.replicas)
-      (image.alive.contains(replica) ? result.isrNodes : result.offlineReplicas).push_back(replica);
+    for (const int replica : partition.replicas) {
+      auto& nodes = image.alive.contains(replica) ? result.isrNodes : result.offlineReplicas;
+      nodes.push_back(replica);
+    }
   }
   return described;
 }
 
 }  // namespace
 
-void Broker::onMetadata(const RequestPtr& request) {
+void handleMetadata(Broker& broker, const RequestPtr& request) {
   const auto body = request->body<protocol::MetadataRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
@@ -52,54 +54,59 @@ void Broker::onMetadata(const RequestPtr& request) {
   }
   Response response;
   response.clusterId = "simulated";
-  response.controllerId = image_->controller;
-  for (const int id : image_->alive)
+  response.controllerId = broker.image().controller;
+  for (const int id : broker.image().alive)
     response.brokers.push_back(
         {.nodeId = id,
-         .host = cluster_.hostOf(id),
+         .host = broker.cluster().hostOf(id),
          .port = Cluster::kPort,
-         .rack = cluster_.settings().hasRacks ? std::optional(std::to_string(id)) : std::nullopt});
+         .rack = broker.cluster().settings().hasRacks ? std::optional(std::to_string(id)) : std::nullopt});
   if (!body->topics) {
-    for (const auto& [name, topic] : image_->topics) response.topics.push_back(describe(*image_, topic));
+    for (const auto& [name, topic] : broker.image().topics) response.topics.push_back(describe(broker.image(), topic));
   } else {
     for (const auto& requested : *body->topics) {
-      if (const auto denied = cluster_.denials.find(request->api()); denied != cluster_.denials.end())
+      if (const auto denied = broker.cluster().denials.find(request->api()); denied != broker.cluster().denials.end())
         response.topics.push_back({.errorCode = denied->second, .name = requested.name});
-      else if (const Topic* topic = image_->topic(requested.name.value_or("")))
-        response.topics.push_back(describe(*image_, *topic));
+      else if (const Topic* topic = broker.image().topic(requested.name.value_or("")))
+        response.topics.push_back(describe(broker.image(), *topic));
       else
         response.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = requested.name});
     }
   }
-  respond(request, std::move(response));
+  broker.respond(request, std::move(response));
 }
 
-void Broker::onFindCoordinator(const RequestPtr& request) {
+void handleFindCoordinator(Broker& broker, const RequestPtr& request) {
   const auto body = request->body<protocol::FindCoordinatorRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
     return;
   }
-  cluster_.onSeeksCoordinator(*request);
+  broker.cluster().onSeeksCoordinator(*request);
   protocol::FindCoordinatorResponse response;
-  const ErrorCode injectedError = this->injectedError(request->api());
+  const ErrorCode injectedError = broker.injectedError(request->api());
   for (const std::string& key : body->coordinatorKeys) {
     auto& coordinator = response.coordinators.emplace_back();
     coordinator.key = key;
-    coordinator.errorCode = image_->coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
-    coordinator.nodeId = coordinator.errorCode == ErrorCode::None ? image_->coordinator : kNoBroker;
-    if (coordinator.errorCode == ErrorCode::None)
-      coordinator.host = cluster_.hostOf(image_->coordinator), coordinator.port = Cluster::kPort;
+    coordinator.errorCode =
+        broker.image().coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
+    coordinator.nodeId = coordinator.errorCode == ErrorCode::None ? broker.image().coordinator : kNoBroker;
+    if (coordinator.errorCode == ErrorCode::None) {
+      coordinator.host = broker.cluster().hostOf(broker.image().coordinator);
+      coordinator.port = Cluster::kPort;
+    }
   }
-  respond(request, std::move(response));
+  broker.respond(request, std::move(response));
 }
 
-void Broker::onInitProducerId(const RequestPtr& request) {
+void handleInitProducerId(Broker& broker, const RequestPtr& request) {
   protocol::InitProducerIdResponse response;
-  response.errorCode = injectedError(request->api());
-  if (response.errorCode == ErrorCode::None)
-    response.producerId = cluster_.nextProducerId(), response.producerEpoch = 0;
-  respond(request, std::move(response));
+  response.errorCode = broker.injectedError(request->api());
+  if (response.errorCode == ErrorCode::None) {
+    response.producerId = broker.cluster().nextProducerId();
+    response.producerEpoch = 0;
+  }
+  broker.respond(request, std::move(response));
 }
 
 }  // namespace klamm::sim

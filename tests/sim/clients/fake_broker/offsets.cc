@@ -1,5 +1,7 @@
-// ListOffsets, DescribeProducers and OffsetForLeaderEpoch.
+#include "sim/clients/fake_broker/offsets.h"
 
+#include "protocol/02_list_offsets.h"
+#include "protocol/23_offset_for_leader_epoch.h"
 #include "protocol/61_describe_producers.h"
 #include "sim/clients/fake_broker/cluster.h"
 
@@ -13,7 +15,7 @@ constexpr std::int32_t kDebuggingReplica = -2;
 
 }  // namespace
 
-void Broker::onListOffsets(const RequestPtr& request) {
+void handleListOffsets(Broker& broker, const RequestPtr& request) {
   const auto body = request->body<protocol::ListOffsetsRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
@@ -27,10 +29,11 @@ void Broker::onListOffsets(const RequestPtr& request) {
     for (const auto& requested : topic.partitions) {
       auto& result = out.partitions.emplace_back();
       result.partitionIndex = requested.partitionIndex;
-      const LeaderLookup lookup =
-          this->lookUpLeader(image_->topic(topic.name), requested.partitionIndex, requested.currentLeaderEpoch, false);
+      const Broker::LeaderLookup lookup = broker.lookUpLeader(
+          broker.image().topic(topic.name), requested.partitionIndex, requested.currentLeaderEpoch, false);
       const bool asFollower = isDebugging && lookup.error == ErrorCode::NotLeaderOrFollower;
-      result.errorCode = lookup.error == ErrorCode::None || asFollower ? injectedError(request->api()) : lookup.error;
+      result.errorCode =
+          lookup.error == ErrorCode::None || asFollower ? broker.injectedError(request->api()) : lookup.error;
       if (result.errorCode != ErrorCode::None) continue;
       const PartitionLog& log = *lookup.partition->log;
       const PartitionLog::Offsets offsets = log.offsetsIn(lookup.partition->epoch);
@@ -41,11 +44,11 @@ void Broker::onListOffsets(const RequestPtr& request) {
       result.leaderEpoch = log.epochAt(result.offset, lookup.partition->epoch);
     }
   }
-  respond(request, std::move(response));
+  broker.respond(request, std::move(response));
 }
 
 /// The producer asks about one partition at a time.
-void Broker::onDescribeProducers(const RequestPtr& request) {
+void handleDescribeProducers(Broker& broker, const RequestPtr& request) {
   const auto body = request->body<protocol::DescribeProducersRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
@@ -53,11 +56,11 @@ void Broker::onDescribeProducers(const RequestPtr& request) {
   }
   const auto& topic = body->topics.at(0);
   const std::int32_t index = topic.partitionIndexes.at(0);
-  const LeaderLookup lookup = this->lookUpLeader(image_->topic(topic.name), index, -1, false);
+  const Broker::LeaderLookup lookup = broker.lookUpLeader(broker.image().topic(topic.name), index, -1, false);
   protocol::DescribeProducersResponse response;
   response.topics.push_back({.name = topic.name, .partitions = {{.partitionIndex = index, .errorCode = lookup.error}}});
   if (lookup.error != ErrorCode::None) {
-    respond(request, std::move(response));
+    broker.respond(request, std::move(response));
     return;
   }
   std::map<std::int64_t, record::BatchHeader> last;
@@ -67,10 +70,10 @@ void Broker::onDescribeProducers(const RequestPtr& request) {
     response.topics.front().partitions.front().activeProducers.push_back(
         {.producerId = id, .producerEpoch = header.producerEpoch, .lastSequence = header.lastSequence()});
   }
-  respond(request, std::move(response));
+  broker.respond(request, std::move(response));
 }
 
-void Broker::onLeaderEpoch(const RequestPtr& request) {
+void handleOffsetForLeaderEpoch(Broker& broker, const RequestPtr& request) {
   const auto body = request->body<protocol::OffsetForLeaderEpochRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
@@ -83,16 +86,16 @@ void Broker::onLeaderEpoch(const RequestPtr& request) {
     for (const auto& requested : topic.partitions) {
       auto& result = out.partitions.emplace_back();
       result.partition = requested.partition;
-      const LeaderLookup lookup =
-          this->lookUpLeader(image_->topic(topic.topic), requested.partition, requested.currentLeaderEpoch, false);
-      result.errorCode = lookup.error == ErrorCode::None ? injectedError(request->api()) : lookup.error;
+      const Broker::LeaderLookup lookup = broker.lookUpLeader(broker.image().topic(topic.topic), requested.partition,
+                                                              requested.currentLeaderEpoch, false);
+      result.errorCode = lookup.error == ErrorCode::None ? broker.injectedError(request->api()) : lookup.error;
       if (result.errorCode != ErrorCode::None) continue;
       const PartitionLog::EpochEnd end = lookup.partition->log->endOf(requested.leaderEpoch, lookup.partition->epoch);
       result.leaderEpoch = end.epoch;
       result.endOffset = end.offset;
     }
   }
-  respond(request, std::move(response));
+  broker.respond(request, std::move(response));
 }
 
 }  // namespace klamm::sim

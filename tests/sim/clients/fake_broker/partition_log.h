@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // The records of one partition, as its leader holds them.
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Produce: appends to the leader's log and responds after replication.
+#include "sim/clients/fake_broker/produce.h"
 
 #include <utility>
 
@@ -7,7 +7,7 @@
 namespace klamm::sim {
 
 /// A request that is waiting for the results of its partitions.
-struct Broker::PendingProduce {
+struct ProduceHandler::PendingProduce {
   RequestPtr request;
   std::int16_t acks;
   protocol::ProduceResponse response = {};
@@ -15,7 +15,7 @@ struct Broker::PendingProduce {
 };
 
 /// A batch that the followers do not have yet.
-struct Broker::UnreplicatedBatch {
+struct ProduceHandler::UnreplicatedBatch {
   std::shared_ptr<PendingProduce> produce;
   std::size_t topicAt;
   std::size_t partitionAt;
@@ -27,7 +27,7 @@ struct Broker::UnreplicatedBatch {
   [[nodiscard]] auto& result() const { return produce->response.responses[topicAt].partitionResponses[partitionAt]; }
 };
 
-void Broker::onProduce(const RequestPtr& request) {
+void ProduceHandler::handle(const RequestPtr& request) {
   const auto body = request->body<protocol::ProduceRequest>();
   if (!body) {
     request->from()->reset(body.error().message());
@@ -38,17 +38,19 @@ void Broker::onProduce(const RequestPtr& request) {
     const auto& topic = body->topicData[topicAt];
     pending->response.responses.push_back({.name = topic.name, .topicId = topic.topicId});
     for (std::size_t at = 0; at < topic.partitionData.size(); ++at) {
-      pending->response.responses.back().partitionResponses.emplace_back().index = topic.partitionData[at].index;
+      auto& result = pending->response.responses.back().partitionResponses.emplace_back();
+      result.index = topic.partitionData[at].index;
       produceTo(pending, topicAt, at, topic.partitionData[at].records->buffer());
     }
   }
   finish(*pending);
 }
 
-void Broker::finish(PendingProduce& pending) {
-  if (--pending.remaining != 0) return;
+void ProduceHandler::finish(PendingProduce& pending) {
+  --pending.remaining;
+  if (pending.remaining != 0) return;
   if (pending.acks != 0) {
-    respond(pending.request, std::move(pending.response));
+    broker_.respond(pending.request, std::move(pending.response));
     return;
   }
   for (const auto& topic : pending.response.responses) {
@@ -62,21 +64,21 @@ void Broker::finish(PendingProduce& pending) {
   pending.request->finishWithoutResponse();
 }
 
-void Broker::produceTo(const std::shared_ptr<PendingProduce>& pending, std::size_t topicAt, std::size_t partitionAt,
-                       const Buffer& batch) {
-  cluster_.onBatch(*pending->request, batch.view());
+void ProduceHandler::produceTo(const std::shared_ptr<PendingProduce>& pending, std::size_t topicAt,
+                               std::size_t partitionAt, const Buffer& batch) {
+  broker_.cluster().onBatch(*pending->request, batch.view());
   auto& out = pending->response.responses[topicAt];
   auto& result = out.partitionResponses[partitionAt];
   const bool byId = pending->request->version() >= 13;
-  const Topic* topic = byId ? image_->topic(out.topicId) : image_->topic(out.name);
-  const LeaderLookup lookup = this->lookUpLeader(topic, result.index, -1, byId);
+  const Topic* topic = byId ? broker_.image().topic(out.topicId) : broker_.image().topic(out.name);
+  const Broker::LeaderLookup lookup = broker_.lookUpLeader(topic, result.index, -1, byId);
   result.baseOffset = -1;
-  result.errorCode = lookup.error == ErrorCode::None ? injectedError(pending->request->api()) : lookup.error;
+  result.errorCode = lookup.error == ErrorCode::None ? broker_.injectedError(pending->request->api()) : lookup.error;
   if (lookup.error == ErrorCode::NotLeaderOrFollower && pending->request->version() >= 10) {
     result.currentLeader = {.leaderId = lookup.partition->leader, .leaderEpoch = lookup.partition->epoch};
     if (const int leader = lookup.partition->leader; leader != kNoBroker)
       pending->response.nodeEndpoints.push_back(
-          {.nodeId = leader, .host = cluster_.hostOf(leader), .port = Cluster::kPort});
+          {.nodeId = leader, .host = broker_.cluster().hostOf(leader), .port = Cluster::kPort});
   }
   if (result.errorCode != ErrorCode::None) return;
   if (batch.size() > topic->maxMessageBytes) {  // Kafka checks this before it looks for a duplicate
@@ -84,7 +86,7 @@ void Broker::produceTo(const std::shared_ptr<PendingProduce>& pending, std::size
     lookup.partition->log->rejectAsTooLarge(batch.view());
     return;
   }
-  const bool deposed = isDeposed(topic->id, result.index);  // if so, this write will be lost
+  const bool deposed = broker_.isDeposed(topic->id, result.index);  // if so, this write will be lost
   const PartitionLog::Appended appended =
       deposed
           ? PartitionLog::Appended{ErrorCode::None, lookup.partition->log->end()}
@@ -105,22 +107,22 @@ void Broker::produceTo(const std::shared_ptr<PendingProduce>& pending, std::size
                                                               .end = lookup.partition->log->end()}));
   }
   if (deposed) return;
-  if (cluster_.onAccepted) cluster_.onAccepted(*pending->request, result.index, batch.size());
-  cluster_.replicate(topic->id, result.index);
+  if (broker_.cluster().onAccepted) broker_.cluster().onAccepted(*pending->request, result.index, batch.size());
+  broker_.cluster().replicate(topic->id, result.index);
 }
 
-void Broker::completeReplicated() {
+void ProduceHandler::completeReplicated() {
   const auto waiting = std::exchange(unreplicated_, {});
   for (const auto& batch : waiting) {
-    const Partition* partition = image_->partition(batch->topic, batch->index);
-    const bool leads = partition != nullptr && partition->leader == id_ && partition->epoch == batch->epoch;
-    if (leads && (isDeposed(batch->topic, batch->index) || partition->log->highWatermark() < batch->end)) {
+    const Partition* partition = broker_.image().partition(batch->topic, batch->index);
+    const bool leads = partition != nullptr && partition->leader == broker_.id() && partition->epoch == batch->epoch;
+    if (leads && (broker_.isDeposed(batch->topic, batch->index) || partition->log->highWatermark() < batch->end)) {
       unreplicated_.push_back(batch);
       continue;
     }
     if (!leads)
       batch->result().errorCode = ErrorCode::NotLeaderOrFollower;
-    else if (onceIn(condition.errorOnceIn))
+    else if (broker_.onceIn(broker_.condition.errorOnceIn))
       batch->result().errorCode = ErrorCode::NotEnoughReplicasAfterAppend;
     if (batch->result().errorCode != ErrorCode::None) batch->result().baseOffset = -1;
     finish(*batch->produce);

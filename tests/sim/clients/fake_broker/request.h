@@ -1,4 +1,4 @@
-#pragma onceIn
+#pragma once
 // A request that is waiting for its response.
 
 #include <functional>

@@ -1,4 +1,4 @@
-// The requests of a transaction, in version 1. They only succeed or fail: this broker keeps no transactions.
+#include "sim/clients/fake_broker/transactions.h"
 
 #include <utility>
 
@@ -35,11 +35,14 @@ protocol::TxnOffsetCommitResponse responseTo(const protocol::TxnOffsetCommitRequ
 
 }  // namespace
 
-void Broker::onTransactionRequest(const RequestPtr& request) {
-  const ErrorCode error = coordinatorError(request->api());
+void handleTransactionRequest(Broker& broker, const RequestPtr& request) {
+  const ErrorCode error = broker.coordinatorError(request->api());
   const auto respondTo = [&](const auto& body) {
-    if (!body) return request->from()->reset(body.error().message());
-    this->respond(request, responseTo(*body, error));
+    if (!body) {
+      request->from()->reset(body.error().message());
+      return;
+    }
+    broker.respond(request, responseTo(*body, error));
   };
   switch (request->api()) {
     case protocol::ApiKey::AddPartitionsToTxn:
@@ -49,10 +52,10 @@ void Broker::onTransactionRequest(const RequestPtr& request) {
       respondTo(request->body<protocol::TxnOffsetCommitRequest>());
       return;
     case protocol::ApiKey::AddOffsetsToTxn:
-      respond(request, protocol::AddOffsetsToTxnResponse{.errorCode = error});
+      broker.respond(request, protocol::AddOffsetsToTxnResponse{.errorCode = error});
       return;
     default:
-      respond(request, protocol::EndTxnResponse{.errorCode = error});
+      broker.respond(request, protocol::EndTxnResponse{.errorCode = error});
       return;
   }
 }
