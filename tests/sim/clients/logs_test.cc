@@ -53,7 +53,8 @@ class ClientLogs : public ::testing::Test {
   }
   Config config() {
     const auto sink = [this](LogLevel level, std::string_view line) {
-      (level >= LogLevel::Warn ? warnings_ : others_).emplace_back(line);
+      auto& lines = level >= LogLevel::Warn ? warnings_ : others_;
+      lines.emplace_back(line);
     };
     return Config{{"bootstrap.servers", cluster_.bootstrap()}, {"client.id", "shop"}}.setLogger(sink, LogLevel::Debug);
   }
@@ -266,7 +267,10 @@ TEST_F(ClientLogs, ExplainALostMembership) {
     world_.sleep(Seconds(11));
     read(reader, 5);
     cluster_.denials[Api::Heartbeat] = ErrorCode::UnknownMemberId;
-    while (!reader.assignment().empty()) (void)reader.poll(Millis(0)), world_.sleep(Millis(10));
+    while (!reader.assignment().empty()) {
+      (void)reader.poll(Millis(0));
+      world_.sleep(Millis(10));
+    }
   });
   expectWarning("lost the membership of group 'billing': poll() was not called within max.poll.interval.ms");
   expectWarning("lost the membership of group 'billing': ...UNKNOWN_MEMBER_ID...session.timeout.ms");

@@ -151,8 +151,9 @@ class PassingRefusal : public ::testing::TestWithParam<RefusalCase> {
       (void)future.get();
     };
     return [admin, await, count = 0]() mutable {
-      await(admin->createTopics({{.name = "new-" + std::to_string(++count), .partitions = 1, .replicationFactor = 1}})
-                .all);
+      ++count;
+      const std::string name = "new-" + std::to_string(count);
+      await(admin->createTopics({{.name = name, .partitions = 1, .replicationFactor = 1}}).all);
       await(admin->listOffsets({{{"t", 0}, OffsetSpec::latest()}}).all);
       await(admin->listConsumerGroupOffsets({{"g", std::nullopt}}).all);
     };
@@ -173,7 +174,10 @@ class PassingRefusal : public ::testing::TestWithParam<RefusalCase> {
         round();
       } catch (const KafkaException& thrown) {
         error = thrown.error();
-        if (!firstError_) firstError_ = error, firstErrorAt_ = world_.now();
+        if (!firstError_) {
+          firstError_ = error;
+          firstErrorAt_ = world_.now();
+        }
       }
       if ((isOver && !error) || world_.now() > end) return error;
     }

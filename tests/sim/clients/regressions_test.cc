@@ -454,7 +454,8 @@ TEST_F(ClientCases, LogsUnknownTopicAssignmentAndUnreachableBrokerPromptly) {
 struct CallbackListener final : RebalanceListener {
   void onPartitionsAssigned(const TopicPartitions&) override {}
   void onPartitionsRevoked(const TopicPartitions&) override {
-    if (++revocations < 5) revoked();  // limits the recursion
+    ++revocations;
+    if (revocations < 5) revoked();  // limits the recursion
   }
   std::function<void()> revoked = [] {};
   int revocations = 0;
@@ -470,7 +471,8 @@ class ListenerCases : public ClientCases {
   /// Returns the only member of a new group, after it has read the topic.
   TextConsumer member() {
     fill("t");
-    TextConsumer consumer(readerConfig({{"group.id", std::to_string(++groups_)}, {"enable.auto.commit", "false"}}));
+    ++groups_;
+    TextConsumer consumer(readerConfig({{"group.id", std::to_string(groups_)}, {"enable.auto.commit", "false"}}));
     listener_ = std::make_shared<CallbackListener>();
     consumer.subscribe({"t"}, listener_);
     EXPECT_FALSE(consumer.poll(30s).empty());

@@ -80,14 +80,17 @@ class Applications::Member final : public RebalanceListener {
       cluster_.reportViolation("a consumer skips or repeats records",
                                "{}: record {} at offset {} of partition {}; next is {}", name_, value, offset,
                                partition, std::min(next, read));
-    read = std::max(read, ++next);
+    ++next;
+    read = std::max(read, next);
   }
 
   void commit() {
     OffsetMap offsets;
-    for (const auto& [partition, next] : next_)
-      if (next > owner_.progress(partition).committed)
-        offsets[{kTopic, partition}] = {.offset = next, .metadata = fmt::format("<{}:{}>", ++owner_.commits_, next)};
+    for (const auto& [partition, next] : next_) {
+      if (next <= owner_.progress(partition).committed) continue;
+      ++owner_.commits_;
+      offsets[{kTopic, partition}] = {.offset = next, .metadata = fmt::format("<{}:{}>", owner_.commits_, next)};
+    }
     if (offsets.empty()) return;
     consumer_.commitSync(offsets, 1s);
     for (const auto& [partition, offset] : offsets) noteCommitted(partition.partition, offset);

@@ -39,7 +39,10 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
   /// Revokes the record, and keeps the cleaner busy for long enough to remove all traces of it.
   void revoke() {
     auto marker = sim::CompactedTopicWriter::endTransaction(kProducer, false, cluster.scheduler.clock().wallMillis());
-    GetParam() ? append(marker) : put("key", std::nullopt);
+    if (GetParam())
+      append(marker);
+    else
+      put("key", std::nullopt);
     // The cleaner keeps a producer's last batch and its marker, unless the producer has a newer epoch.
     marker.batch =
         broker::log::TransactionMarker{

@@ -298,7 +298,11 @@ void Faults::outrunReplica() {
     cluster_.trace.logEvent("{} is moved to {}", kTable.toString(), target);
     broker::BrokerContext& node = cluster_.node(cluster_.controller())->controllerContext();
     node.loop.post([&node, target] {
-      node.controller.alterPartitionReassignments({1000, true, {{kTable.topic, {{0, target}}}}}, [](const auto&) {});
+      node.controller.alterPartitionReassignments(
+          {.timeoutMs = 1000,
+           .allowReplicationFactorChange = true,
+           .topics = {{.name = kTable.topic, .partitions = {{.partitionIndex = 0, .replicas = target}}}}},
+          [](const auto&) {});
     });
   };
   heal();

@@ -47,7 +47,8 @@ PartitionHistory& Invariants::history(const TopicPartition& partition) {
 }
 
 void Invariants::producerIdsGiven(std::int64_t first) {
-  if (!producerIds_.insert(first).second) cluster_.trace.reportViolation("a block of producer ids was given twice");
+  const bool isNew = producerIds_.insert(first).second;
+  if (!isNew) cluster_.trace.reportViolation("a block of producer ids was given twice");
 }
 
 void Invariants::checkImages() {
@@ -70,8 +71,8 @@ void Invariants::checkImage(std::int32_t id) {
   const std::string bytes = bytesOf(*image);
   if (!replayed || bytesOf(*builder.finish(0).first) != bytes)
     cluster_.trace.reportViolation("an image differs from a replay of the log");
-  if (images_.try_emplace(end, bytes).first->second != bytes)
-    cluster_.trace.reportViolation("the images of two nodes differ");
+  images_.try_emplace(end, bytes);
+  if (images_.at(end) != bytes) cluster_.trace.reportViolation("the images of two nodes differ");
 }
 
 void Invariants::checkReplicas(std::int32_t id) {
@@ -91,7 +92,8 @@ bool Invariants::isStable() {
     if (cluster_.node(id)->context().image->offset() != image->offset() || image->broker(id)->fenced) return false;
   for (const auto& topic : image->topics()) {
     for (std::int32_t index = 0; const auto& partition : topic->partitions) {
-      const TopicPartition name{topic->name, index++};
+      const TopicPartition name{topic->name, index};
+      ++index;
       if (partition.leader < 0 || partition.isr.size() != partition.replicas.size()) return false;
       if (!partition.addingReplicas.empty() || !partition.removingReplicas.empty()) return false;
       for (const std::int32_t id : partition.replicas) {

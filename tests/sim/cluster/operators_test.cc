@@ -139,7 +139,7 @@ TEST_F(Operator, ASoleReplicaLeadsAgainAfterEligibleLeadersAreTurnedOn) {
 
 class OperatorOfCombinedNodes : public Operator {
  protected:
-  OperatorOfCombinedNodes() : Operator(false, false) {}
+  OperatorOfCombinedNodes() : Operator(/*hasSecondDirectory=*/false, /*hasSeparateControllers=*/false) {}
 };
 
 TEST_F(OperatorOfCombinedNodes, TheLastNodeLeadsAfterEveryOrderOfCleanStops) {
@@ -162,7 +162,7 @@ TEST_F(OperatorOfCombinedNodes, TheLastNodeLeadsAfterEveryOrderOfCleanStops) {
 /// The topic's replica on broker 2 is in its second log directory.
 class OperatorOfTwoDirectories : public Operator {
  protected:
-  OperatorOfTwoDirectories() : Operator(true) {}
+  OperatorOfTwoDirectories() : Operator(/*hasSecondDirectory=*/true) {}
   void createInSecondDirectory(const Ids& replicas) {
     controller().controller.createTopics(
         {{{.name = "first", .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, replicas}}}}, 1000},

@@ -135,22 +135,31 @@ class Schedule : public testing::Test {
       return message.api == ApiKey::AlterPartition && message.isResponse == isResponse;
     });
   }
+  static protocol::IncrementalAlterConfigsRequest setConfigRequest(std::int8_t type, const std::string& name,
+                                                                   const std::string& key, const std::string& value) {
+    constexpr std::int8_t kSet = 0;
+    return {.resources = {{.resourceType = type,
+                           .resourceName = name,
+                           .configs = {{.name = key, .configOperation = kSet, .value = value}}}}};
+  }
   static void setMinInSync(broker::BrokerContext& node, const char* value, std::optional<ErrorCode>& result) {
     node.controller.incrementalAlterConfigs(
-        {{{2, "orders", {{"min.insync.replicas", 0, value}}}}},
+        setConfigRequest(/*type=*/2, "orders", "min.insync.replicas", value),
         [&result](const auto& response) { result = response.responses.at(0).errorCode; });
   }
   ErrorCode reassign(std::optional<Ids> target, bool allowsOtherFactor = true) {
     std::optional<ErrorCode> error;
     controller().controller.alterPartitionReassignments(
-        {5000, allowsOtherFactor, {{"orders", {{0, target}}}}},
+        {.timeoutMs = 5000,
+         .allowReplicationFactorChange = allowsOtherFactor,
+         .topics = {{.name = "orders", .partitions = {{.partitionIndex = 0, .replicas = target}}}}},
         [&](const auto& response) { error = response.responses.at(0).partitions.at(0).errorCode; });
     await("the reassignment has a response", [&] { return error.has_value(); });
     cluster.pass(200ms);
     return *error;
   }
   void configure(std::int8_t type, const std::string& name, const std::string& key, const std::string& value) {
-    controller().controller.incrementalAlterConfigs({{{type, name, {{key, 0, value}}}}}, [](const auto& response) {
+    controller().controller.incrementalAlterConfigs(setConfigRequest(type, name, key, value), [](const auto& response) {
       EXPECT_EQ(response.responses.at(0).errorCode, ErrorCode::None);
     });
     cluster.pass(200ms);

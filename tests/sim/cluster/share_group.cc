@@ -100,7 +100,8 @@ class ShareGroup::Member {
       return;
     }
     if (!error && found->second.areAllAccepts) ledger_.onAcceptConfirmed(position);
-    if (--found->second.count == 0) pending_.erase(found);
+    --found->second.count;
+    if (found->second.count == 0) pending_.erase(found);
   }
 
   /// A record's acknowledgements without a result. The callback does not say which of them it means.
@@ -156,9 +157,10 @@ void ShareGroup::produce() {
   const int rarity = cluster_.onceIn(3) ? 20 : 2;  // an idle partition holds back the pruning
   while (!isFinishing_) {
     const std::int32_t partition = cluster_.onceIn(rarity) ? 1 : 0;
-    for (int left = 1 + cluster_.below(5); left > 0; --left)
-      producer.send({.topic = kTopic, .partition = partition, .value = valueAt({partition, sent[partition]++})},
-                    nullptr);
+    for (int left = 1 + cluster_.below(5); left > 0; --left) {
+      const auto offset = sent[partition]++;
+      producer.send({.topic = kTopic, .partition = partition, .value = valueAt({partition, offset})}, nullptr);
+    }
     machine_.sleep(Millis(cluster_.below(600)));
   }
   for (const auto& [partition, end] : sent) {

@@ -37,7 +37,9 @@ void ShareLedger::expect(bool holds, const char* otherwise, const Position& posi
 }
 
 void ShareLedger::onPolled(const Position& position) {
-  expect(jobs_[position].pollsLeft-- > 0, "a poll returns a record that was not acquired", position);
+  Job& job = jobs_[position];
+  --job.pollsLeft;
+  expect(job.pollsLeft >= 0, "a poll returns a record that was not acquired", position);
 }
 
 void ShareLedger::onAcceptConfirmed(const Position& position) {

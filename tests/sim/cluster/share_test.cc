@@ -86,8 +86,11 @@ class ShareSchedule : public Schedule {
 
   /// Returns the offsets that one request acquires.
   Offsets fetch(Session& session) {
-    protocol::ShareFetchRequest request{session.group, session.member, session.epoch++};
-    request.maxWaitMs = request.maxRecords = request.batchSize = 100;
+    protocol::ShareFetchRequest request{session.group, session.member, session.epoch};
+    ++session.epoch;
+    request.maxWaitMs = 100;
+    request.maxRecords = 100;
+    request.batchSize = 100;
     request.minBytes = 1;
     request.topics.push_back({topicId(), {{0}}});
     const auto response = session.client.call(request).value();
@@ -110,8 +113,14 @@ class ShareSchedule : public Schedule {
   }
   /// Returns a function that waits for the result.
   std::function<ErrorCode()> startAcknowledging(Session& session, std::int64_t first, const Types& types) {
-    protocol::ShareAcknowledgeRequest request{session.group, session.member, session.epoch++};
-    request.topics.push_back({topicId(), {{0, {{first, first + std::ssize(types) - 1, types}}}}});
+    protocol::ShareAcknowledgeRequest request{session.group, session.member, session.epoch};
+    ++session.epoch;
+    const std::int64_t last = first + std::ssize(types) - 1;
+    request.topics.push_back(
+        {.topicId = topicId(),
+         .partitions = {
+             {.partitionIndex = 0,
+              .acknowledgementBatches = {{.firstOffset = first, .lastOffset = last, .acknowledgeTypes = types}}}}});
     return [response = session.client.send(request)] {
       return response().value().responses.at(0).partitions.at(0).errorCode;
     };

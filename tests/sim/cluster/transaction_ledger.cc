@@ -8,7 +8,8 @@ std::int64_t TransactionLedger::begin(std::int32_t writer) {
 }
 
 std::string TransactionLedger::addRecord(std::int64_t number) {
-  return fmt::format("{}/{}", number, at(number).records++);
+  const auto index = at(number).records++;
+  return fmt::format("{}/{}", number, index);
 }
 
 void TransactionLedger::onRead(std::int64_t offset, const std::string& value) {
@@ -16,7 +17,8 @@ void TransactionLedger::onRead(std::int64_t offset, const std::string& value) {
   entry.isVisible = true;
   if (entry.outcome == Outcome::Uncommitted)
     cluster_.reportViolation("an uncommitted transaction is visible", "record {} at offset {}", value, offset);
-  if (entry.read.try_emplace(value, offset).first->second != offset)
+  entry.read.try_emplace(value, offset);
+  if (entry.read.at(value) != offset)
     cluster_.reportViolation("a transactional record is visible twice", "record {} at offset {}", value, offset);
 }
 

@@ -103,7 +103,10 @@ class Transactions::Writer {
       zombieNumber_ = number_;
       return;
     }
-    cluster_.onceIn(3) ? abort() : commit();
+    if (cluster_.onceIn(3))
+      abort();
+    else
+      commit();
   }
 
   void send(TextProducer& producer, std::int64_t number) {

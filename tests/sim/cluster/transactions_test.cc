@@ -146,7 +146,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     cluster.pass(500ms);
   }
   void replace(std::int32_t& role) {
-    cluster.kill(role++);
+    cluster.kill(role);
+    ++role;
     cluster.pass(1s);
   }
   std::vector<Kind> kinds() {
@@ -287,7 +288,8 @@ class CleanedCoordinator : public TransactionSchedule {
   void clean() {
     for (const auto& log : {kOffsets, kTransactionLog})
       configure(kTopicResource, log.topic, "cleanup.policy", "compact");
-    transactionalId = group = "filler";
+    group = "filler";
+    transactionalId = "filler";
     for (int i = 0; i < 15; ++i) {
       init(60s);
       commitOffset(0);
@@ -313,7 +315,8 @@ class CleanedCoordinator : public TransactionSchedule {
   }
   /// Uses this name for the group and the transactional id.
   void use(const std::string& name) {
-    transactionalId = group = name;
+    group = name;
+    transactionalId = name;
     init(60s);
   }
   void endWithOffset(std::int64_t offset, bool commits) {
@@ -382,9 +385,14 @@ TEST_P(CleanedCoordinator, CleanedOffsetsReplay) {
                                   "joined: Stable group, offset 12, transaction 'Empty'",
                                   "open: Empty group, offset 13 (unstable), transaction 'Ongoing'"));
   // Broker 2 loads the transactions, and broker 3 the groups.
-  for (const auto& [log, successor] : {std::pair(kTransactionLog, ++coordinator), {kOffsets, ++groupCoordinator}})
-    controller().controller.alterPartitionReassignments({5000, true, {{log.topic, {{0, Ids{successor}}}}}},
-                                                        [](const auto&) {});
+  ++coordinator;
+  ++groupCoordinator;
+  for (const auto& [log, successor] : {std::pair(kTransactionLog, coordinator), {kOffsets, groupCoordinator}})
+    controller().controller.alterPartitionReassignments(
+        {.timeoutMs = 5000,
+         .allowReplicationFactorChange = true,
+         .topics = {{.name = log.topic, .partitions = {{.partitionIndex = 0, .replicas = Ids{successor}}}}}},
+        [](const auto&) {});
   cluster.pass(1s);
   EXPECT_EQ(describe(names), before);
 }

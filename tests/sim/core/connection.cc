@@ -63,7 +63,10 @@ void LinkConnection::reset(const std::string& why) {
 
 // ---- frames ---------------------------------------------------------------------------------------------------------
 
-TimePoint LinkConnection::arrival(TimePoint& last) { return last = std::max(last, scheduler_.now() + link_.delay()); }
+TimePoint LinkConnection::arrival(TimePoint& last) {
+  last = std::max(last, scheduler_.now() + link_.delay());
+  return last;
+}
 
 void LinkConnection::carry(BufferChain frame) {
   const Memory::NoFailureScope noFailures;

@@ -14,8 +14,11 @@ class Memory {
   [[nodiscard]] static bool isArmed() noexcept { return isArmed_; }
   /// Returns true once, for the allocation that should fail.
   [[nodiscard]] static bool fails() noexcept {
-    if (!isArmed_ || others_-- != 0) [[likely]]
+    if (!isArmed_) [[likely]]
       return false;
+    const bool isDue = others_ == 0;
+    --others_;
+    if (!isDue) return false;
     isArmed_ = false;
     return true;
   }

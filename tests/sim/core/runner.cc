@@ -82,7 +82,8 @@ Runner::Summary Runner::runSeeds() const {
     failed.push_back(seed);
     if (failed.size() == 1 && explain) explain(seed, violation);
     if (failed.size() == 1 && !explain) printEvents(runInSubprocess(std::bind_front(run, seed), events));
-    return ++failures < maxFailures;
+    ++failures;
+    return failures < maxFailures;
   };
   range.onProgress = [&](const Totals& totals) {
     const std::chrono::duration<double> taken = std::chrono::steady_clock::now() - begun;

@@ -32,7 +32,8 @@ class Scheduler {
   /// Adds an event, which must not block. Without an owner, it runs regardless of what happens to the processes.
   void at(TimePoint when, net::Task task, std::shared_ptr<Process> owner = nullptr) {
     const Memory::NoFailureScope noFailures;
-    events_.emplace(std::pair(when, ++last_), Event{std::move(task), std::move(owner)});
+    ++last_;
+    events_.emplace(std::pair(when, last_), Event{std::move(task), std::move(owner)});
   }
   void in(Duration time, net::Task task, std::shared_ptr<Process> owner = nullptr) {
     at(now() + time, std::move(task), std::move(owner));

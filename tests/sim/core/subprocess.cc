@@ -72,7 +72,9 @@ Outcome runInSubprocess(const std::function<Report(Trace::Listener)>& run, std::
   std::FILE* in = ::fdopen(pipe[0], "r");
   char* line = nullptr;
   std::size_t room = 0;
-  for (ssize_t length = 0; (length = ::getline(&line, &room, in)) > 0;) {
+  while (true) {
+    const ssize_t length = ::getline(&line, &room, in);
+    if (length <= 0) break;
     std::string text(line + 1, line + length);
     if (text.ends_with('\n')) text.pop_back();
     if (line[0] == kViolation) {

@@ -59,9 +59,12 @@ class Workers {
   }
   ~Workers() {
     for (const pid_t process : processes_) {
-      if (process != 0) ::kill(process, SIGKILL), ::waitpid(process, nullptr, 0);
+      if (process == 0) continue;
+      ::kill(process, SIGKILL);
+      ::waitpid(process, nullptr, 0);
     }
-    ::close(pipe_[0]), ::close(pipe_[1]);
+    ::close(pipe_[0]);
+    ::close(pipe_[1]);
   }
   Workers(const Workers&) = delete;
   Workers& operator=(const Workers&) = delete;

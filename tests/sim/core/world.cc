@@ -23,10 +23,13 @@ class ThreadLoop final : public test::VirtualLoop {
   void run() override {
     runner_ = world_.running();
     for (int tasks = 0; !stopped_;) {
-      if (!runOne() && !runTimer(world_.now()))
+      const bool ranTask = runOne() || runTimer(world_.now());
+      if (!ranTask) {
         (void)world_.wait(this, nextTimer());
-      else if (++tasks % kTasksInARow == 0)
-        world_.giveWay();
+        continue;
+      }
+      ++tasks;
+      if (tasks % kTasksInARow == 0) world_.giveWay();
     }
     runPosted();
     runner_ = 0;
@@ -119,7 +122,10 @@ bool World::jump() {
 World::StopReason World::run(Duration atMost) {
   const TimePoint limit = now() + atMost;
   while (hasThreads() && trace().isGood()) {
-    if (++turns_ > kMaxTurns || ++allTurns_ > kMaxTotalTurns) return StopReason::TooBusy;
+    ++turns_;
+    if (turns_ > kMaxTurns) return StopReason::TooBusy;
+    ++allTurns_;
+    if (allTurns_ > kMaxTotalTurns) return StopReason::TooBusy;
     if (now() > limit) return StopReason::TooLate;
     while (nextEvent() <= now() && trace().isGood()) runNextEvent();
     wakeLate();

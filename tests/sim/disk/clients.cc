@@ -101,7 +101,8 @@ Clients::Target Clients::choose(Random& random) {
 // --- records ---------------------------------------------------------------------------------------------------------
 
 SentBatch Clients::nextBatch(Random& random, ExpectedProducer* producer) {
-  SentBatch batch{.number = ++lastBatch_,
+  ++lastBatch_;
+  SentBatch batch{.number = lastBatch_,
                   .records = 1 + static_cast<std::int32_t>(random.below(5)),
                   .padding = static_cast<std::int32_t>(random.below(5) == 0 ? random.below(900) : random.below(40)),
                   .timestamp = context_.broker.wallMillis()};

@@ -68,7 +68,8 @@ std::optional<std::string> ExpectedLog::compare(const ReadLog& read) {
   if (auto mismatch = compareBatches(read)) return mismatch;
   if (minEnd_) gapsBefore_ = std::max(gapsBefore_, read.start);
   std::erase_if(batches_, [&](const auto& item) { return item.first + item.second.records > read.end; });
-  start_ = latestStart_ = read.start;
+  start_ = read.start;
+  latestStart_ = read.start;
   end_ = read.end;
   minEnd_.reset();
   if (std::exchange(restarted_, false)) uncertain_.clear();

@@ -40,7 +40,10 @@ Action choose(const Weights& weights, Random& random) {
   for (const std::uint64_t weight : weights) sum += weight;
   std::uint64_t place = random.below(sum);
   std::size_t action = 0;
-  while (place >= weights[action]) place -= weights[action++];
+  while (place >= weights[action]) {
+    place -= weights[action];
+    ++action;
+  }
   return static_cast<Action>(action);
 }
 

@@ -116,7 +116,10 @@ void Invariants::checkLeaders(const std::vector<Replica*>& nodes, TimePoint now)
 // --- records ---------------------------------------------------------------------------------------------------------
 
 void Invariants::appended(Replica& node, std::int64_t offset, const std::vector<std::string>& values) {
-  for (const std::string& value : values) of(node).waiting.emplace(offset++, value);
+  for (const std::string& value : values) {
+    of(node).waiting.emplace(offset, value);
+    ++offset;
+  }
 }
 
 Result<Invariants::Entries> Invariants::read(Replica& node, std::int64_t from, std::int64_t to) const {
@@ -136,7 +139,8 @@ std::string Invariants::digestBelow(std::int64_t end) const {
 }
 
 Status Invariants::loadSnapshot(Replica& node) {
-  const std::int64_t end = of(node).applied = node.log().snapshot().offset;
+  const std::int64_t end = node.log().snapshot().offset;
+  of(node).applied = end;
   std::string digest;
   KLAMM_TRY(node.log().replayUpTo(end, [&](const Buffer& value, std::int64_t, std::int32_t) {
     digest += value.text();
@@ -151,7 +155,8 @@ Status Invariants::committed(Replica& node, std::int64_t end) {
   if (end <= here.applied) trace_.reportViolation("a high watermark went back");
   if (here.applied < node.log().start().offset) KLAMM_TRY(loadSnapshot(node));
   const auto& voters = node.log().voterHistory().before(end).voters;
-  if (voters_.try_emplace(end, voters).first->second != voters) trace_.reportViolation("committed voters differ");
+  voters_.try_emplace(end, voters);
+  if (voters_.at(end) != voters) trace_.reportViolation("committed voters differ");
   KLAMM_TRY_ASSIGN(const Entries found, read(node, here.applied, end));
   const auto known = [&](const Entries& of) { return of.lower_bound(std::min(end, committedEnd_)); };
   if (!std::equal(found.begin(), known(found), std::as_const(committed_).lower_bound(here.applied), known(committed_)))

@@ -74,7 +74,10 @@ class Quorum {
     while (scheduler_.now() < faultsEnd && trace_.isGood()) {
       scheduler_.pass(Millis(random_->below(isHasty_ ? 100 : 400)));
       reapEnded();
-      random_->below(3) == 0 ? injectFault() : append();
+      if (random_->below(3) == 0)
+        injectFault();
+      else
+        append();
       changeVoters();
       invariants_.checkLeaders(replicas_, scheduler_.now());
     }
@@ -164,7 +167,8 @@ class Quorum {
     scheduler_.in(std::chrono::seconds(1), [this, i] { start(i); });
   }
   void kill(Node& node, bool losesPower) {
-    node.losesPowerSoon = node.isEnding = false;
+    node.losesPowerSoon = false;
+    node.isEnding = false;
     if (!node.replica->isUp()) return;
     trace_.logEvent("node {} {}", node.replica->id(), losesPower ? "loses power" : "is killed");
     if (node.replica->hasDiskFailed()) invariants_.mayEndAnywhere(*node.replica);
@@ -250,7 +254,8 @@ class Quorum {
       std::vector<std::string> values;
       std::vector<Buffer> buffers;
       for (std::uint64_t i = 0; i <= random_->below(3); ++i) {
-        values.push_back(fmt::format("value {}", ++lastValue_));
+        ++lastValue_;
+        values.push_back(fmt::format("value {}", lastValue_));
         buffers.push_back(Buffer::copyOf(asBytes(values.back())));
       }
       const auto last = replica.driver().append(buffers);

@@ -43,7 +43,8 @@ CompactedTopicWriter::Write CompactedTopicWriter::next(broker::log::PartitionLog
   if (isOpen && random.below(3) != 0) return endTransaction(producerId, random.below(2) == 0, nowMillis);
   record::BatchBuilder builder;
   for (std::uint64_t left = 1 + random.below(3); left > 0; --left) {
-    const std::string key = fmt::format("k{}", ++written_ / kRecordsPerKey + random.below(8));
+    ++written_;
+    const std::string key = fmt::format("k{}", written_ / kRecordsPerKey + random.below(8));
     const std::string value = fmt::format("v{}", written_);
     (void)builder.append(nowMillis, asBytes(key), random.below(3) == 0 ? std::nullopt : std::optional(asBytes(value)));
   }

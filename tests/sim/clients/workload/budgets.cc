@@ -38,7 +38,8 @@ void SendBudget::hold(SentRecord& sent, bool mayLackRoom) {
 }
 
 void SendBudget::release(const SentRecord& sent) noexcept {
-  if (counted_.erase(&sent) != 0) *held_ -= sent.value.size();
+  const bool wasCounted = counted_.erase(&sent) != 0;
+  if (wasCounted) *held_ -= sent.value.size();
 }
 
 /// The producer can only estimate the size of a compressed batch.

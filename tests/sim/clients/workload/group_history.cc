@@ -56,10 +56,12 @@ const char* GroupHistory::violationOf(const Partition& state, const ObservedComm
 void GroupHistory::seeksCoordinator(const Request& request) {
   constexpr int kUnderWay = 5;  // more than a member sends without waiting for a response
   int& count = misdirected_[request.client()];
-  if (request.api() == protocol::ApiKey::FindCoordinator)
+  if (request.api() == protocol::ApiKey::FindCoordinator) {
     count = 0;
-  else if (request.from()->isOpen() && ++count > kUnderWay)
-    context_.reportViolation("a member ignores NOT_COORDINATOR", request.client());
+  } else if (request.from()->isOpen()) {
+    ++count;
+    if (count > kUnderWay) context_.reportViolation("a member ignores NOT_COORDINATOR", request.client());
+  }
 }
 
 void GroupHistory::commitSucceeded(std::int32_t partition, std::uint64_t number) {

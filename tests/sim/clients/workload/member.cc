@@ -242,8 +242,8 @@ void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
   else if (!context_.plan.isCooperative)
     context_.reportViolation("partitions are assigned before the old ones were revoked", app_.name);
   for (const TopicPartition& topicPartition : partitions) {
-    if (!owned_.insert(topicPartition.partition).second)
-      context_.reportViolation("a partition is assigned twice", app_.name);
+    const bool isNew = owned_.insert(topicPartition.partition).second;
+    if (!isNew) context_.reportViolation("a partition is assigned twice", app_.name);
     group_.assigned(topicPartition.partition, (**loop_).groupMetadata().generationId);
   }
 }
@@ -276,7 +276,8 @@ void Member::giveUp(const TopicPartitions& partitions, const char* call, bool ma
   context_.world.trace().logEvent("{} {} partitions {}", app_.name, call, listOf(partitions));
   bool wasOwned = true;
   for (const TopicPartition& topicPartition : partitions) {
-    wasOwned = owned_.erase(topicPartition.partition) == 1 && wasOwned;
+    if (!owned_.contains(topicPartition.partition)) wasOwned = false;
+    owned_.erase(topicPartition.partition);
     next_.erase(topicPartition.partition);
   }
   if (!wasOwned || (!mayKeepSome && !owned_.empty()))

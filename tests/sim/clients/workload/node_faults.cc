@@ -31,7 +31,8 @@ class FrozenBrokerMonitor : public std::enable_shared_from_this<FrozenBrokerMoni
 
   void onMetadataRequest(const App& app) {
     const auto since = waitsSince_.find(app.name);
-    if (since == waitsSince_.end() || !haveLeft_.insert(app.name).second) return;
+    if (since == waitsSince_.end() || haveLeft_.contains(app.name)) return;
+    haveLeft_.insert(app.name);
     const Millis held = app.kind == AppKind::Reader ? app.time("fetch.max.wait.ms") : Millis(0);
     const Millis limit = app.time("request.timeout.ms") + held + app.time("retry.backoff.max.ms") * 6 / 5;
     const auto waited = std::chrono::duration_cast<Millis>(context_.world.now() - since->second);

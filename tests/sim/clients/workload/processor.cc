@@ -20,7 +20,9 @@ Ordering ProcessingHistory::ordering() const {
 
 std::string ProcessingHistory::laneOf(std::int32_t partition, const std::string& key) const {
   const Ordering by = ordering();
-  return by == Ordering::Key ? key : by == Ordering::Partition ? std::to_string(partition) : "";
+  if (by == Ordering::Key) return key;
+  if (by == Ordering::Partition) return std::to_string(partition);
+  return "";
 }
 
 void ProcessingHistory::readBatch(const std::string& topic, std::int32_t partition, const Buffer& batch) {
@@ -32,7 +34,8 @@ void ProcessingHistory::readBatch(const std::string& topic, std::int32_t partiti
       const processing::ErrorHeaders headers =
           processing::readDeadLetterHeaders({record.headers.size(), record.headers.encoded()});
       origin = {headers.partition.value_or(-1), headers.offset.value_or(-1)};
-      (topic == kRetryTopic ? retried_ : deadLettered_).insert(origin);
+      auto& forwarded = topic == kRetryTopic ? retried_ : deadLettered_;
+      forwarded.insert(origin);
     }
     log.push_back({origin, laneOf(partition, std::string(asText(record.key.value_or(BytesView()))))});
   }
@@ -58,7 +61,8 @@ void ProcessingHistory::checkOrder(Position position) {
   const std::vector<Stored>& log = logs_[{Context::kTopic, position.first}];
   auto at = static_cast<std::size_t>(position.second);
   const std::string& lane = log.at(at).lane;
-  while (!lane.empty() && at-- > 0) {
+  while (!lane.empty() && at > 0) {
+    --at;
     if (log[at].lane != lane) continue;
     if (!isFinished(log[at].origin))
       context_.reportViolation("a record passes an earlier one of its key", fmt::format("offset {}", position.second));

@@ -79,7 +79,8 @@ void Reader::seekBack(Consumer& consumer, std::int32_t partition) {
 
 void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
   const TopicPartitions selected = {{Context::kTopic, partition}};
-  if (paused_.insert(partition).second) {
+  if (!paused_.contains(partition)) {
+    paused_.insert(partition);
     consumer.pause(selected);
     return;
   }

@@ -26,7 +26,8 @@ void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing
   switch (app.kind) {
     case AppKind::Writer:
       Writer(context, app).run();
-      if (--context.activeWriters == 0) context.writtenAt = context.world.sinceStart();
+      --context.activeWriters;
+      if (context.activeWriters == 0) context.writtenAt = context.world.sinceStart();
       return;
     case AppKind::Reader:
       Reader(context, app).run();

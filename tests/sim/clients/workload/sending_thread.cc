@@ -62,13 +62,16 @@ void SendingThread::sendBurst() {
 }
 
 bool SendingThread::isFloodDue() {
-  if (context_.plan.has(FaultKind::LowBandwidth)) {  // batches must have grown before the links slow down
-    const bool isEarly = context_.world.sinceStart() < kFloodsUntil;
-    return std::exchange(context_.wantsFlood, false) || (isEarly && ++floods_ <= kMaxRandomFloods);
-  }
-  if (!context_.plan.hasFloods || context_.world.sinceStart() > std::max(context_.faultFreeAt, kFloodsUntil))
-    return false;
-  return std::exchange(context_.wantsFlood, false) || (random_->below(4) == 0 && ++floods_ <= kMaxRandomFloods);
+  const auto elapsed = context_.world.sinceStart();
+  const bool hasLowBandwidth = context_.plan.has(FaultKind::LowBandwidth);
+  const bool mayFlood = context_.plan.hasFloods && elapsed <= std::max(context_.faultFreeAt, kFloodsUntil);
+  if (!hasLowBandwidth && !mayFlood) return false;
+  if (std::exchange(context_.wantsFlood, false)) return true;
+  // Batches must have grown before the links slow down.
+  const bool isDue = hasLowBandwidth ? elapsed < kFloodsUntil : random_->below(4) == 0;
+  if (!isDue) return false;
+  ++floods_;
+  return floods_ <= kMaxRandomFloods;
 }
 
 void SendingThread::sendFlood() {
@@ -91,7 +94,8 @@ void SendingThread::sendFlood() {
 
 SentRecord& SendingThread::nextRecord(std::int32_t partition, const std::string& padding) {
   std::string value = std::to_string(context_.history.sent.size()) + padding;
-  open_.insert(++count_);
+  ++count_;
+  open_.insert(count_);
   return context_.history.sent.emplace_back(SentRecord{.app = &app_,
                                                        .writer = name_,
                                                        .number = count_,
@@ -189,7 +193,8 @@ void SendingThread::onRejected(SentRecord& sent, const Error& error, std::int32_
 
 void SendingThread::onResult(SentRecord& sent, const RecordMetadata& where, const Error& error) {
   const Memory::NoFailureScope noFailures;  // it may run inside send()
-  if (++sent.results > 1) {
+  ++sent.results;
+  if (sent.results > 1) {
     context_.reportViolation("a record has two results", sent.name());
     return;
   }

@@ -62,7 +62,8 @@ Dropped shrink(const Plan& plan, const std::function<bool(const Plan&)>& fails) 
   for (std::size_t before = parts + 1; before != dropped.size();) {
     before = dropped.size();
     for (std::size_t part = 0; part < parts; ++part) {
-      if (!dropped.insert(part).second) continue;
+      if (dropped.contains(part)) continue;
+      dropped.insert(part);
       if (!fails(without(plan, dropped))) dropped.erase(part);
     }
   }
