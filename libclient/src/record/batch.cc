@@ -55,7 +55,7 @@ bool RecordReader::next(RecordView& record) noexcept {
   return true;
 }
 
-RecordReader::Run RecordReader::pass(std::int64_t from, std::size_t limit) noexcept {
+RecordReader::Run RecordReader::nextRun(std::int64_t from, std::size_t limit) noexcept {
   Run run;
   const std::byte* const end = bytes_.data() + bytes_.size();
   constexpr std::ptrdiff_t kAhead = 1024;  // prefetch, because another core read these bytes from the socket

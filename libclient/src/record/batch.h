@@ -37,7 +37,7 @@ class RecordReader {
   /// An alternative to next() for lazy decoding. Skips records below `from` and returns a run of up to `limit` records.
   /// Validates them like next(), and checks that their offsets increase and are within the batch. A shorter run means
   /// that the batch ended or is damaged; see status().
-  [[nodiscard]] Run pass(std::int64_t from, std::size_t limit) noexcept;
+  [[nodiscard]] Run nextRun(std::int64_t from, std::size_t limit) noexcept;
   /// Returns CorruptMessage if a record is damaged, the batch ends early or it has trailing bytes.
   [[nodiscard]] Status status() const;
   /// Returns the number of unread records.
@@ -52,7 +52,7 @@ class RecordReader {
   std::int32_t remaining_ = 0;
   bool damaged_ = false;
   bool disordered_ = false;
-  std::int32_t lastScanned_ = -1;  ///< offset delta of the last record that pass() checked
+  std::int32_t lastScanned_ = -1;  ///< offset delta of the last record that nextRun() checked
   std::int32_t lastOffsetDelta_ = 0;
   std::int64_t baseOffset_ = 0;
   std::int64_t baseTimestamp_ = 0;

@@ -17,9 +17,9 @@ struct ValidationRules {
   /// message.timestamp.before.max.ms.
   std::int64_t timestampBeforeMaxMillis = std::numeric_limits<std::int64_t>::max();
   std::int64_t timestampAfterMaxMillis = std::numeric_limits<std::int64_t>::max();  ///< message.timestamp.after.max.ms
-  std::int64_t maxDecompressedRecordBytes =
-      std::numeric_limits<std::int64_t>::max();  ///< limit per record in a compressed batch
-  bool fromClient = true;                        ///< false for the broker's own batches: control batches are allowed
+  /// Applies only to the records of a compressed batch.
+  std::int64_t maxDecompressedRecordBytes = std::numeric_limits<std::int64_t>::max();
+  bool fromClient = true;  ///< false for the broker's own batches: control batches are allowed
   /// Validation stops after decompressing about this many bytes. A batch of a few KB can expand to gigabytes.
   std::uint64_t maxDecompressedBatchBytes = std::numeric_limits<std::uint64_t>::max();
 };

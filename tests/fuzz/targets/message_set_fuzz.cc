@@ -15,7 +15,7 @@ void checkConverted(const record::ConvertedMessages& converted, std::size_t avai
   demand(converted.records.size() <= std::max(kLimit, available), "the records exceed the limit");
   demand(header.baseOffset >= 0 && header.count > 0, "the batch has a negative offset or no records");
   record::RecordReader reader(header, converted.records);
-  const auto run = reader.pass(0, SIZE_MAX);
+  const auto run = reader.nextRun(0, SIZE_MAX);
   demand(run.count == header.count && reader.status(), "the converted records are damaged or out of order");
 }
 

@@ -177,12 +177,12 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
   inBatch_ = true;
 }
 
-detail::RecordRun FetchedPartition::makeRun(const record::RecordReader::Run& passed, detail::FetchedRecords& out) {
+detail::RecordRun FetchedPartition::makeRun(const record::RecordReader::Run& scanned, detail::FetchedRecords& out) {
   const auto& bytes = records_.bytes().owner();
   if (!memory_ || memory_->bytes != bytes)
     memory_ = std::make_shared<const RecordMemory>(RecordMemory{bytes, source_.partition});
   if (out.owners.empty() || out.owners.back() != memory_) out.owners.push_back(memory_);
-  detail::RecordRun run = runOf(header_, passed);
+  detail::RecordRun run = runOf(header_, scanned);
   run.owner = static_cast<std::uint32_t>(out.owners.size() - 1);
   return run;
 }
@@ -190,20 +190,20 @@ detail::RecordRun FetchedPartition::makeRun(const record::RecordReader::Run& pas
 bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {
   std::optional<record::RecordReader> start;
   if (decoder != nullptr) start = records_;
-  record::RecordReader::Run passed = records_.pass(position_, limit);
-  if (passed.count == 0) return true;
-  detail::RecordRun run = makeRun(passed, out);
+  record::RecordReader::Run scanned = records_.nextRun(position_, limit);
+  if (scanned.count == 0) return true;
+  detail::RecordRun run = makeRun(scanned, out);
   if (decoder != nullptr) run.count = decoder->decode(*source_.partition, run, out.owners.back(), out.count);
-  const bool isWhole = run.count == passed.count;
+  const bool isWhole = run.count == scanned.count;
   if (!isWhole) {
     records_ = std::move(*start);
     if (run.count == 0) return false;
-    passed = records_.pass(position_, static_cast<std::size_t>(run.count));
+    scanned = records_.nextRun(position_, static_cast<std::size_t>(run.count));
   }
   out.runs.push_back(run);
   out.count += static_cast<std::size_t>(run.count);
-  position_ = passed.lastOffset + 1;
-  bytesTaken_ += passed.bytes;
+  position_ = scanned.lastOffset + 1;
+  bytesTaken_ += scanned.bytes;
   epoch_ = header_.partitionLeaderEpoch >= 0 ? std::optional(header_.partitionLeaderEpoch) : std::nullopt;
   return isWhole;
 }

@@ -36,11 +36,11 @@ inline constexpr std::size_t kMaxDecompressedBatch = std::size_t{256} * 1024 * 1
 
 /// Describes validated records of a batch. The caller sets the owner.
 [[nodiscard]] inline detail::RecordRun runOf(const record::BatchHeader& header,
-                                             const record::RecordReader::Run& passed) noexcept {
+                                             const record::RecordReader::Run& scanned) noexcept {
   const bool logAppendTime = header.timestampType() == record::TimestampType::LogAppendTime;
   const auto type = logAppendTime ? TimestampType::LogAppendTime : TimestampType::CreateTime;
-  return {.first = passed.first,
-          .count = passed.count,
+  return {.first = scanned.first,
+          .count = scanned.count,
           .leaderEpoch = header.partitionLeaderEpoch,
           .baseOffset = header.baseOffset,
           .baseTimestamp = logAppendTime ? header.maxTimestamp : header.baseTimestamp,
@@ -107,7 +107,7 @@ class FetchedPartition {
   void closeBatch();
   /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
   [[nodiscard]] bool takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
-  [[nodiscard]] detail::RecordRun makeRun(const record::RecordReader::Run& passed, detail::FetchedRecords& out);
+  [[nodiscard]] detail::RecordRun makeRun(const record::RecordReader::Run& scanned, detail::FetchedRecords& out);
   [[nodiscard]] Status readError() const;
 
   FetchedSource source_;

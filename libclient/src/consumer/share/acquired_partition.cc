@@ -122,8 +122,8 @@ std::size_t AcquiredPartition::openMessages() {
 }
 
 std::size_t AcquiredPartition::addEntries(const record::BatchHeader& header, record::RecordReader records) {
-  const record::RecordReader::Run passed = records.pass(unopenedRanges_.back().firstOffset, SIZE_MAX);
-  const detail::RecordRun run = runOf(header, passed);
+  const record::RecordReader::Run scanned = records.nextRun(unopenedRanges_.back().firstOffset, SIZE_MAX);
+  const detail::RecordRun run = runOf(header, scanned);
   const auto batch = static_cast<std::uint32_t>(opened_.size());
   const auto& bytes = records.bytes().owner();
   const bool sharesBytes = !opened_.empty() && opened_.back().owner->bytes == bytes;
