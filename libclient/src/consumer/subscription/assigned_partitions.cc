@@ -31,6 +31,7 @@ const PartitionState* AssignedPartitions::find(const TopicPartition& partition,
 PartitionState& AssignedPartitions::mark(const PartitionState& state) noexcept {
   auto& writable = const_cast<PartitionState&>(state);
   if (writable.isMarked) return writable;
+  KLAMM_CHECK(marked_.size() < states_.size());  // so that push_back() does not allocate
   writable.isMarked = true;
   marked_.push_back(&writable);
   return writable;

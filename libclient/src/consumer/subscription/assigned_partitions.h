@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "consumer/common/scope_exit.h"
 #include "consumer/subscription/partition_state.h"
 
 namespace klamm::consumer {
@@ -62,8 +63,10 @@ class AssignedPartitions {
   /// Calls `isIdle` once for each marked partition, and removes the mark if it returns true.
   template <class Predicate>
   void unmarkIf(Predicate isIdle) {
+    // This must also run if `isIdle` throws. Otherwise mark() would list a partition twice.
+    const ScopeExit removeUnmarked(
+        [this] { std::erase_if(marked_, [](const PartitionState* state) { return !state->isMarked; }); });
     for (PartitionState* state : marked_) state->isMarked = !isIdle(*state);
-    std::erase_if(marked_, [](const PartitionState* state) { return !state->isMarked; });
   }
 
   /// Keeps the states of the partitions in `names`, adds `added`, and marks all. Changes nothing if it throws.
