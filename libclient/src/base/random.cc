@@ -16,7 +16,7 @@ std::uint64_t randomSeed() {
   return (static_cast<std::uint64_t>(std::random_device{}()) << 32) ^ std::random_device{}();
 }
 
-struct ProcessEngine {
+struct ProcessGenerator {
   OwningProcess process;
   std::mt19937_64 engine{randomSeed()};
 };
@@ -24,9 +24,9 @@ struct ProcessEngine {
 class SystemRandom final : public Random {
  public:
   std::uint64_t next() noexcept override {
-    thread_local ProcessEngine generator;
+    thread_local ProcessGenerator generator;
     if (!generator.process.isCurrent())
-      generator = ProcessEngine();  // a forked child would repeat the ids of its siblings
+      generator = ProcessGenerator();  // a forked child would repeat the ids of its siblings
     return generator.engine();
   }
 };

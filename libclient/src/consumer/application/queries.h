@@ -24,7 +24,7 @@ struct CommittedQuery {
 };
 
 /// A lookup at the partitions' leaders.
-struct LogQuery {
+struct ListOffsetsQuery {
   using Found = FoundOffsets;
   OffsetTargets targets = {};
   Error argumentError = {};
@@ -45,13 +45,13 @@ struct TopicQuery {
   }
 };
 
-inline LogQuery boundaryQuery(const TopicPartitions& partitions, std::int64_t timestamp) {
-  LogQuery query;
+inline ListOffsetsQuery boundaryQuery(const TopicPartitions& partitions, std::int64_t timestamp) {
+  ListOffsetsQuery query;
   for (const TopicPartition& partition : partitions) query.targets[partition] = timestamp;
   return query;
 }
 
-inline LogQuery timeQuery(const OffsetTargets& times) {
+inline ListOffsetsQuery timeQuery(const OffsetTargets& times) {
   for (const auto& [partition, time] : times) {
     if (time >= 0) continue;
     return {.argumentError = {ErrorCode::IllegalArgument, "the target time for partition " + partition.toString() +
