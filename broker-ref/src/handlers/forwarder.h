@@ -1,6 +1,8 @@
 #pragma once
 // Takes a client's request to the active controller, where its handler runs with the client's identity.
 
+#include <functional>
+
 #include "controller/controller_client.h"
 #include "server/envelope.h"
 
@@ -24,8 +26,6 @@ class Forwarder {
 #define KLAMM_CHANGE(method, Api, Change)                                                            \
   virtual void forward(RequestOrigin<protocol::Api##Request> origin, protocol::Api##Request request, \
                        controller::Done<protocol::Api##Response> done) = 0;
-#include <functional>
-
 #include "controller/changes.def"
 };
 
