@@ -31,7 +31,7 @@ class GrownBatches : public ::testing::Test {
       worsen(cluster_.broker(1).link());
       flood(after);
     });
-    EXPECT_EQ(world_.run(std::chrono::hours(1)), World::StopReason::AllDone) << world_.whoWaits();
+    EXPECT_EQ(world_.run(std::chrono::hours(1)), World::StopReason::AllDone) << world_.waitingThreadNames();
     EXPECT_EQ(failed_, 0);
   }
   [[nodiscard]] std::int64_t stored() const {

@@ -49,7 +49,7 @@ class ClientLogs : public ::testing::Test {
       world_.sleep(Millis(100));
       application();
     });
-    EXPECT_EQ(world_.run(std::chrono::hours(1)), World::StopReason::AllDone) << world_.whoWaits();
+    EXPECT_EQ(world_.run(std::chrono::hours(1)), World::StopReason::AllDone) << world_.waitingThreadNames();
   }
   Config config() {
     const auto sink = [this](LogLevel level, std::string_view line) {

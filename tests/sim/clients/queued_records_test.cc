@@ -34,7 +34,7 @@ class QueuedRecords : public ::testing::Test {
       TextProducer producer(config.set("buffer.memory", kMemory).set("batch.size", batchSize));
       app(producer);
     });
-    EXPECT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.whoWaits();
+    EXPECT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.waitingThreadNames();
   }
   static TextProducer::Record recordFor(const char* topic, std::size_t size = 3000) {
     return {.topic = topic, .value = std::string(size, 'x')};

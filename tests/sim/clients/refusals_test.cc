@@ -203,7 +203,7 @@ TEST_P(PassingRefusal, IsForgottenOnceItEnds) {
     };
     last = work(start(row.kind));
   });
-  ASSERT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.whoWaits();
+  ASSERT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.waitingThreadNames();
   ASSERT_TRUE(begunAt_) << "the client never sent the request";
   EXPECT_TRUE(row.isFatal ? last.fatal() : !last) << last;
   const bool isHandshake = client::isAuthenticationFailure(row.error);

@@ -38,7 +38,7 @@ class ClientCases : public ::testing::Test {
   /// Runs an application to completion.
   void play(std::function<void()> app) {
     world_.start("application", std::move(app));
-    EXPECT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.whoWaits();
+    EXPECT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.waitingThreadNames();
   }
   Config config(const Settings& more = {}) {
     Config config{{"bootstrap.servers", cluster_->bootstrap()}};

@@ -27,10 +27,10 @@ void CompactedTopic::write(const std::function<sim::CompactedTopicWriter::Write(
     if (!cluster_.serves(id)) continue;
     broker::BrokerContext& broker = cluster_.node(id)->context();
     broker.loop.post([&broker, make = make] {
-      broker::Partition* replica = broker.replicas.find(kTable);
+      broker::Partition* replica = broker.replicas.find(kCompacted);
       if (replica == nullptr || !replica->isLeader()) return;
       const auto made = make(replica->log(), broker.loop.clock().wallMillis());
-      broker.replicas.append(kTable, made.batch, made.params, [](const auto&) {});
+      broker.replicas.append(kCompacted, made.batch, made.params, [](const auto&) {});
     });
   }
 }
@@ -38,9 +38,9 @@ void CompactedTopic::write(const std::function<sim::CompactedTopicWriter::Write(
 void CompactedTopic::expectOnAll(const char* invariant, const std::function<bool(broker::Partition&)>& holds) {
   const auto holdsOnAll = [&] {
     cluster_.pass(Millis(100));
-    const auto& replicas = cluster_.image()->partition(kTable.topic, 0)->replicas;
+    const auto& replicas = cluster_.image()->partition(kCompacted.topic, 0)->replicas;
     return std::all_of(replicas.begin(), replicas.end(), [&](std::int32_t id) {
-      broker::Partition* replica = cluster_.replica(id, kTable);
+      broker::Partition* replica = cluster_.replica(id, kCompacted);
       return replica != nullptr && holds(*replica);
     });
   };
@@ -48,7 +48,7 @@ void CompactedTopic::expectOnAll(const char* invariant, const std::function<bool
 }
 
 void CompactedTopic::finish() {
-  const sim::LogHistory& history = invariants_.history(kTable).committed();
+  const sim::LogHistory& history = invariants_.history(kCompacted).committed();
   start();
   expectOnAll("expired tombstones are not removed", [end = history.end()](broker::Partition& replica) {
     const std::vector<Record> records = Cluster::read(replica, replica.logStartOffset());

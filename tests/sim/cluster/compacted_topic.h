@@ -8,7 +8,7 @@
 
 namespace klamm::cluster_sim {
 
-inline const TopicPartition kTable{sim::CompactedTopicWriter::kTopic, 0};
+inline const TopicPartition kCompacted{sim::CompactedTopicWriter::kTopic, 0};
 
 /// Threading: one thread.
 class CompactedTopic {

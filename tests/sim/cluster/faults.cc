@@ -33,7 +33,7 @@ Faults::Faults(Cluster& cluster, bool mayLoseData) : cluster_(cluster), mayLoseD
     for (const auto kind :
          {&Faults::crashAny, &Faults::stopAny, &Faults::freezeAny, &Faults::slowDisk, &Faults::failDirectory,
           &Faults::cutLink, &Faults::cutOff, &Faults::resetConnections, &Faults::slowNetwork, &Faults::holdMessages,
-          &Faults::outdateProposal, &Faults::churnLeaders})
+          &Faults::makeProposalStale, &Faults::churnLeaders})
       if (cluster_.onceIn(2)) kinds_.push_back(kind);
   }
   for (const auto kind : {&Faults::startCopy, &Faults::replaceFrozen, &Faults::swapAddresses,
@@ -49,7 +49,7 @@ void Faults::includeTransactions() {
 
 void Faults::includeCompaction() {
   if (cluster_.onceIn(2)) kinds_ = {&Faults::crashAny};  // the cleaner gets further
-  kinds_.push_back(&Faults::outrunReplica);
+  kinds_.push_back(&Faults::holdBackReplica);
 }
 
 void Faults::includeShareGroups() {
@@ -200,11 +200,12 @@ broker::image::PartitionImage Faults::stateOf(const TopicPartition& partition) c
   return state == nullptr ? broker::image::PartitionImage() : *state;
 }
 
-void Faults::outdateProposal() {
+void Faults::makeProposalStale() {
   const TopicPartition partition = anyPartition();
   const std::int32_t leader = stateOf(partition).leader;
   std::vector<std::int32_t> followers = stateOf(partition).replicas;
-  if (std::erase(followers, leader) == 0 || followers.empty()) return;
+  const bool hasLeader = std::erase(followers, leader) != 0;
+  if (!hasLeader || followers.empty()) return;
   heal();
   cluster_.trace.logEvent("AlterPartition requests are held");
   cluster_.network.hold(isProposal);
@@ -290,18 +291,18 @@ void Faults::moveCoordinator() {
   heal();
 }
 
-void Faults::outrunReplica() {
-  const std::vector<std::int32_t> replicas = stateOf(kTable).replicas;
+void Faults::holdBackReplica() {
+  const std::vector<std::int32_t> replicas = stateOf(kCompacted).replicas;
   const std::int32_t id = cluster_.anyOf(replicas);
   const auto assign = [this](std::vector<std::int32_t> target) {
     if (cluster_.controller() == 0) return;
-    cluster_.trace.logEvent("{} is moved to {}", kTable.toString(), target);
+    cluster_.trace.logEvent("{} is moved to {}", kCompacted.toString(), target);
     broker::BrokerContext& node = cluster_.node(cluster_.controller())->controllerContext();
     node.loop.post([&node, target] {
       node.controller.alterPartitionReassignments(
           {.timeoutMs = 1000,
            .allowReplicationFactorChange = true,
-           .topics = {{.name = kTable.topic, .partitions = {{.partitionIndex = 0, .replicas = target}}}}},
+           .topics = {{.name = kCompacted.topic, .partitions = {{.partitionIndex = 0, .replicas = target}}}}},
           [](const auto&) {});
     });
   };

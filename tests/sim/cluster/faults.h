@@ -38,7 +38,7 @@ class Faults {
   void slowNetwork();
   void holdMessages();
   /// Delays an ISR proposal until one of its members has lost power and is back.
-  void outdateProposal();
+  void makeProposalStale();
   /// Replaces the leader of a partition several times, while its followers are mostly cut off.
   void churnLeaders();
   void holdForAWhile(protocol::ApiKey api);
@@ -48,7 +48,7 @@ class Faults {
   /// Replaces the transaction coordinator while its latest records or its markers are held.
   void moveCoordinator();
   /// Holds back a replica of the compacted topic while the others clean. It is cut off, down, or down and unassigned.
-  void outrunReplica();
+  void holdBackReplica();
 
   /// Starts a copy of a running broker for a while.
   void startCopy();

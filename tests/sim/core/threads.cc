@@ -10,7 +10,7 @@ Threads::ThreadId Threads::start(std::string name, std::function<void()> run) {
   thread->id = ++lastThread_;
   thread->name = std::move(name);
   thread->fiber = std::make_unique<Fiber>(std::move(run));
-  planTurn(*thread);
+  scheduleTurn(*thread);
   threads_.push_back(std::move(thread));
   return lastThread_;
 }
@@ -29,7 +29,7 @@ bool Threads::wait(const void* place, TimePoint deadline) noexcept {
   self.waits = true;
   self.waitsForLock = place != nullptr && deadline <= scheduler_.now() + kLockRetry;
   self.woken = false;
-  planTurn(self);
+  scheduleTurn(self);
   self.fiber->suspend();
   return self.woken;
 }
@@ -40,11 +40,11 @@ void Threads::wake(const void* place) noexcept {
     if (!thread->waits || thread->place != place) continue;
     thread->waits = false;
     thread->woken = true;
-    planTurn(*thread);
+    scheduleTurn(*thread);
   }
 }
 
-void Threads::planTurn(Thread& thread) {
+void Threads::scheduleTurn(Thread& thread) {
   scheduler_.cancel(thread.nextTurn);
   const TimePoint when = thread.waits ? thread.deadline : scheduler_.now();
   thread.nextTurn = scheduler_.schedule(when, [this, &thread] { resume(thread); });
@@ -60,7 +60,7 @@ void Threads::resume(Thread& thread) {
   wake(&threads_);
 }
 
-std::string Threads::whoWaits() const {
+std::string Threads::waitingThreadNames() const {
   std::string names;
   for (const auto& thread : threads_) names += (names.empty() ? "" : ", ") + thread->name;
   return names;

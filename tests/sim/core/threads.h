@@ -36,7 +36,7 @@ class Threads : public Simulation {
   [[nodiscard]] ThreadId running() const noexcept { return running_ == nullptr ? 0 : running_->id; }
   [[nodiscard]] bool hasThreads() const noexcept { return !threads_.empty(); }
   /// Returns the names of the threads that have not ended.
-  [[nodiscard]] std::string whoWaits() const;
+  [[nodiscard]] std::string waitingThreadNames() const;
 
  protected:
   struct Thread {
@@ -51,7 +51,7 @@ class Threads : public Simulation {
     bool woken = false;
   };
   /// Arranges for resume(): at the deadline if the thread waits, and otherwise as soon as possible.
-  virtual void planTurn(Thread& thread);
+  virtual void scheduleTurn(Thread& thread);
   void resume(Thread& thread);
 
   Scheduler& scheduler_;

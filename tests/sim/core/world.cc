@@ -29,7 +29,7 @@ class ThreadLoop final : public test::VirtualLoop {
         continue;
       }
       ++tasks;
-      if (tasks % kTasksInARow == 0) world_.giveWay();
+      if (tasks % kTasksInARow == 0) world_.yield();
     }
     runPosted();
     runner_ = 0;
@@ -73,30 +73,30 @@ std::unique_ptr<net::Transport> World::makeTransport(net::Loop& loop) {
   return network_.makeTransport(Network::kClients, loop, nullptr);
 }
 
-bool World::isAtRest() const noexcept {
+bool World::isIdle() const noexcept {
   const auto isBlocked = [](const auto& thread) { return thread->waits && thread->waitsForLock; };
   return ready_.empty() && std::none_of(threads_.begin(), threads_.end(), isBlocked);
 }
 
 void World::mayYield() noexcept {
-  if (yieldOnceIn_ != 0 && running_ != nullptr && turnRandom_->below(yieldOnceIn_) == 0) giveWay();
+  if (yieldOnceIn_ != 0 && running_ != nullptr && turnRandom_->below(yieldOnceIn_) == 0) yield();
 }
 
-void World::giveWay() noexcept {
+void World::yield() noexcept {
   const Memory::NoFailureScope noFailures;
   ready_.push_back(running_);
   running_->fiber->suspend();
 }
 
-void World::planTurn(Thread& thread) {
+void World::scheduleTurn(Thread& thread) {
   if (!thread.waits) ready_.push_back(&thread);
 }
 
-void World::wakeLate() {
+void World::wakeTimedOut() {
   for (const auto& thread : threads_) {
     if (!thread->waits || thread->deadline > now()) continue;
     thread->waits = false;
-    planTurn(*thread);
+    scheduleTurn(*thread);
   }
 }
 
@@ -108,7 +108,7 @@ void World::runOne() {
   resume(thread);
 }
 
-bool World::jump() {
+bool World::advanceToNextDeadline() {
   TimePoint next = nextEvent();
   for (const auto& thread : threads_) {
     if (thread->waits) next = std::min(next, thread->deadline);
@@ -128,10 +128,10 @@ World::StopReason World::run(Duration atMost) {
     if (allTurns_ > kMaxTotalTurns) return StopReason::TooBusy;
     if (now() > limit) return StopReason::TooLate;
     while (nextEvent() <= now() && trace().isGood()) runNextEvent();
-    wakeLate();
+    wakeTimedOut();
     if (!ready_.empty())
       runOne();
-    else if (!jump())
+    else if (!advanceToNextDeadline())
       return StopReason::Stuck;
   }
   return StopReason::AllDone;

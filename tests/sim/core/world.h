@@ -34,7 +34,7 @@ class World final : public Scheduler, public Threads, public net::SimulatedNetwo
 
   // The interface for scenarios.
   /// Yields to everything else that is runnable.
-  void giveWay() noexcept;
+  void yield() noexcept;
   /// Suspends the clients' process, so nothing runs for this time. The calling thread resumes first.
   void suspend(Duration time) noexcept {
     clock_.advance(time);
@@ -45,7 +45,7 @@ class World final : public Scheduler, public Threads, public net::SimulatedNetwo
   [[nodiscard]] Duration suspendedFor() const noexcept { return suspendedFor_; }
   [[nodiscard]] Millis sinceStart() const noexcept { return std::chrono::duration_cast<Millis>(now() - kStart); }
   /// Returns true if all threads are waiting and none is waiting for a lock. Call it from an event.
-  [[nodiscard]] bool isAtRest() const noexcept;
+  [[nodiscard]] bool isIdle() const noexcept;
   [[nodiscard]] Network& network() noexcept { return network_; }
   /// Randomness for everything except the library, so that scenarios do not disturb the library's sequence.
   [[nodiscard]] Random& scenarioRandom() noexcept { return *scenarioRandom_; }
@@ -57,11 +57,11 @@ class World final : public Scheduler, public Threads, public net::SimulatedNetwo
   [[nodiscard]] StopReason run(Duration atMost);
 
  private:
-  void planTurn(Thread& thread) override;
-  void wakeLate();
+  void scheduleTurn(Thread& thread) override;
+  void wakeTimedOut();
   void runOne();
   /// Returns false if nothing will ever happen again.
-  [[nodiscard]] bool jump();
+  [[nodiscard]] bool advanceToNextDeadline();
 
   std::unique_ptr<Random> libraryRandom_;
   std::unique_ptr<Random> scenarioRandom_;

@@ -11,21 +11,21 @@ namespace {
 using sim::Record;
 using Violation = sim::LogHistory::Violation;
 
-const TopicPartition kTable{sim::CompactedTopicWriter::kTopic, 0};
+const TopicPartition kCompacted{sim::CompactedTopicWriter::kTopic, 0};
 
 }  // namespace
 
 broker::log::PartitionLog* CompactedTopic::findLog() {
-  broker::Partition* partition = context_.broker.context().replicas.find(kTable);
+  broker::Partition* partition = context_.broker.context().replicas.find(kCompacted);
   return partition == nullptr || partition->log().failure() ? nullptr : &partition->log();
 }
 
 void CompactedTopic::create(Random& random) {
   constexpr const char* kPolicies[] = {"compact", "compact", "compact", "compact,delete", "delete"};
   const char* policy = kPolicies[random.below(std::size(kPolicies))];
-  context_.trace.logEvent("topic {} is created with cleanup.policy={}", kTable.topic, policy);
+  context_.trace.logEvent("topic {} is created with cleanup.policy={}", kCompacted.topic, policy);
   protocol::CreateTopicsRequest request;
-  request.topics.push_back({.name = kTable.topic,
+  request.topics.push_back({.name = kCompacted.topic,
                             .numPartitions = 1,
                             .replicationFactor = 1,
                             .assignments = {},
@@ -34,15 +34,15 @@ void CompactedTopic::create(Random& random) {
   const auto isDone = std::make_shared<bool>(false);
   context_.broker.context().controller.createTopics(std::move(request), [isDone](const auto&) { *isDone = true; });
   (void)context_.broker.await([&] { return *isDone; }, Millis(40'000));
-  context_.broker.makeSegmentsTiny(kTable.topic);
+  context_.broker.makeSegmentsTiny(kCompacted.topic);
 }
 
 void CompactedTopic::write(Random& random) {
-  if (context_.broker.context().image->topic(kTable.topic) == nullptr) create(random);
+  if (context_.broker.context().image->topic(kCompacted.topic) == nullptr) create(random);
   compare();
   for (std::uint64_t left = 1 + random.below(25); left > 0 && isCertain_ && writeOne(random); --left)
     context_.broker.pass(Millis(random.below(60)));
-  context_.trace.logEvent("{} is written up to offset {}", kTable.toString(), history_.end());
+  context_.trace.logEvent("{} is written up to offset {}", kCompacted.toString(), history_.end());
 }
 
 bool CompactedTopic::writeOne(Random& random) {
@@ -53,12 +53,12 @@ bool CompactedTopic::writeOne(Random& random) {
   (void)sim::decodeRecords(record::RecordBatchView::parse(write.batch).value(), records);
   for (Record& record : records) {
     record.offset += history_.end();
-    record.leaderEpoch = context_.broker.context().replicas.find(kTable)->leaderEpoch();
+    record.leaderEpoch = context_.broker.context().replicas.find(kCompacted)->leaderEpoch();
   }
-  const Error error = context_.broker.append(kTable, write.batch, write.params).error;
+  const Error error = context_.broker.append(kCompacted, write.batch, write.params).error;
   if (error || context_.isSilent()) {
     uncertain_.push_back(std::move(records));
-    context_.rejected("Produce to " + kTable.toString(), error);
+    context_.rejected("Produce to " + kCompacted.toString(), error);
     return false;
   }
   for (const Record& record : records) history_.append(record);
@@ -115,12 +115,12 @@ void CompactedTopic::compare() {
   if (context_.isSilent() || context_.isOver()) return;
   broker::log::PartitionLog* log = findLog();
   if (log == nullptr) {
-    if (history_.end() > 0) context_.rejected("reading " + kTable.toString(), Error(ErrorCode::KafkaStorageError));
+    if (history_.end() > 0) context_.rejected("reading " + kCompacted.toString(), Error(ErrorCode::KafkaStorageError));
     return;
   }
   const auto records = sim::readRecords(*log, log->logStartOffset());
   if (!records) {
-    context_.rejected("reading " + kTable.toString(), records.error());
+    context_.rejected("reading " + kCompacted.toString(), records.error());
     return;
   }
   if (const auto violation = check(*records, *log))

@@ -26,8 +26,8 @@ Weights weightsOf(Random& random) {
   at(weights, Action::Stop) = 2;
   constexpr Action kEnds[] = {Action::Kill, Action::LosePower, Action::KillDuringCall, Action::LosePowerDuringCall};
   for (const Action end : kEnds) at(weights, end) = random.below(2) * 4;
-  constexpr Action kFaults[] = {Action::FailRead, Action::FailWrite,   Action::FailSync,   Action::FailName,
-                                Action::FillUp,   Action::SpoilSector, Action::OpenTooMany};
+  constexpr Action kFaults[] = {Action::FailRead, Action::FailWrite,    Action::FailSync,   Action::FailName,
+                                Action::FillUp,   Action::DamageSector, Action::OpenTooMany};
   for (std::uint64_t kinds = random.below(4); kinds > 0; --kinds) {
     at(weights, kFaults[random.below(std::size(kFaults))]) = 3;
     at(weights, Action::Heal) = 4;

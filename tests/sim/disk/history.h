@@ -33,7 +33,7 @@ enum class Action : std::uint8_t {
   FailWrite,
   FailSync,
   FailName,
-  SpoilSector,
+  DamageSector,
   FillUp,
   OpenTooMany,
   Heal,

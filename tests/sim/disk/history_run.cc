@@ -38,17 +38,17 @@ class Run {
   sim::Report run();
 
  private:
-  enum class End : std::uint8_t { Stop, Kill, LosePower };
+  enum class ExitKind : std::uint8_t { Stop, Kill, LosePower };
 
   void perform(const Event& event);
   void injectFault(const Event& event, Random& random);
   void wait(Random& random);
   void heal();
-  void endDuringCall(End end, Random& random);
+  void endDuringCall(ExitKind end, Random& random);
 
-  void restart(End end, Random& random);
+  void restart(ExitKind end, Random& random);
   /// Returns true if all data reached the disk.
-  [[nodiscard]] bool endBroker(End end);
+  [[nodiscard]] bool endBroker(ExitKind end);
   void restartMachine();
   void losePower();
   void noteProcessEnded();
@@ -70,7 +70,7 @@ class Run {
   CompactedTopic compactedTopic_{context_};
   int boot_ = 1;
   int transientAtStart_ = 0;
-  End endDuringCall_ = End::Kill;
+  ExitKind endDuringCall_ = ExitKind::Kill;
   std::map<std::string, Uuid> directoryOf_;  ///< ids of log directories by partition
 };
 
@@ -105,19 +105,19 @@ void Run::perform(const Event& event) {
       wait(*random);
       return;
     case Action::Stop:
-      restart(End::Stop, *random);
+      restart(ExitKind::Stop, *random);
       return;
     case Action::Kill:
-      restart(End::Kill, *random);
+      restart(ExitKind::Kill, *random);
       return;
     case Action::LosePower:
-      restart(End::LosePower, *random);
+      restart(ExitKind::LosePower, *random);
       return;
     case Action::KillDuringCall:
-      endDuringCall(End::Kill, *random);
+      endDuringCall(ExitKind::Kill, *random);
       return;
     case Action::LosePowerDuringCall:
-      endDuringCall(End::LosePower, *random);
+      endDuringCall(ExitKind::LosePower, *random);
       return;
     default:
       injectFault(event, *random);
@@ -159,7 +159,7 @@ void Run::injectFault(const Event& event, Random& random) {
     case Action::FailName:
       fail(test::DiskCall::Name, "makes, renames or removes a file");
       return;
-    case Action::SpoilSector:
+    case Action::DamageSector:
       if (context_.disk.spoilSector(directory))
         context_.trace.logEvent("a sector in {} cannot be read any more", directory);
       return;
@@ -191,11 +191,11 @@ void Run::heal() {
   if (std::exchange(context_.diskIsShort, false)) context_.shortUntil = context_.broker.now() + kRecovers;
 }
 
-void Run::endDuringCall(End end, Random& random) {
+void Run::endDuringCall(ExitKind end, Random& random) {
   if (context_.isSilent()) return;
   const int calls = 1 + static_cast<int>(random.below(random.below(2) == 0 ? 8 : 60));
   context_.trace.logEvent("{} at the {}. change of the disk from now on",
-                          end == End::Kill ? "the broker will be killed" : "the power will fail", calls);
+                          end == ExitKind::Kill ? "the broker will be killed" : "the power will fail", calls);
   endDuringCall_ = end;
   context_.disk.endProcessAfter(calls);
 }
@@ -252,10 +252,10 @@ void Run::noteProcessEnded() {
   compactedTopic_.processEnded();
 }
 
-bool Run::endBroker(End end) {
+bool Run::endBroker(ExitKind end) {
   if (context_.isSilent()) end = endDuringCall_;
   if (context_.broker.isRunning()) noteDirectories();
-  if (end == End::Stop) {
+  if (end == ExitKind::Stop) {
     context_.trace.logEvent("the broker is stopped");
     const Status stopped = context_.broker.stop();
     if (!context_.isSilent()) {
@@ -263,13 +263,13 @@ bool Run::endBroker(End end) {
       if (!stopped && !context_.mayReject())
         context_.trace.reportViolation("a broker stops without an error", stopped.error().message());
       if (!context_.disk.hasLostPages()) return stopped && !context_.hasPermanentFailure();
-      end = End::LosePower;
+      end = ExitKind::LosePower;
     } else {
       end = endDuringCall_;
     }
   }
   context_.broker.kill();
-  if (end == End::LosePower || context_.disk.hasLostPages()) {
+  if (end == ExitKind::LosePower || context_.disk.hasLostPages()) {
     losePower();
   } else {
     context_.disk.restartProcess();
@@ -279,12 +279,12 @@ bool Run::endBroker(End end) {
   return false;
 }
 
-void Run::restart(End end, Random& random) {
+void Run::restart(ExitKind end, Random& random) {
   const bool isStored = endBroker(end);
   if (isStored && random.below(3) == 0) {
     context_.trace.logEvent("the machine is switched off and on");
     restartMachine();
-  } else if (end == End::Stop && !isStored) {
+  } else if (end == ExitKind::Stop && !isStored) {
     noteProcessEnded();
   }
   start(random);
@@ -390,14 +390,14 @@ void Run::compareRecoveryPoints() {
 void Run::finish() {
   const std::unique_ptr<Random> random = seededRandom(history_.seed);
   heal();
-  restart(random->below(2) == 0 ? End::Kill : End::LosePower, *random);
+  restart(random->below(2) == 0 ? ExitKind::Kill : ExitKind::LosePower, *random);
   if (context_.isOver()) return;
   context_.broker.pass(Millis(12'000));
   compareLeftovers();
   if (!context_.isOver()) compareRecoveryPoints();
   if (!context_.isOver()) compactedTopic_.expectIdle();
   if (!context_.isOver()) compareAll(*random);
-  if (!context_.isOver()) restart(End::Stop, *random);
+  if (!context_.isOver()) restart(ExitKind::Stop, *random);
 }
 
 sim::Report Run::run() {
@@ -413,7 +413,7 @@ sim::Report Run::run() {
       context_.trace.logEvent("the broker asks to be stopped: {}", failure->message());
       if (!context_.hasPermanentFailure())
         context_.trace.reportViolation("a broker goes on while its disk does", failure->message());
-      restart(End::Stop, *random);
+      restart(ExitKind::Stop, *random);
     }
   }
   if (!context_.isOver()) finish();

@@ -58,8 +58,8 @@ class Quorum {
     for (std::size_t kind = 0; kind < kFaultKinds; ++kind) {
       if (random_->below(2) == 0) faults_.push_back(static_cast<Fault>(kind));
     }
-    isHasty_ = random_->below(4) == 0;
-    sendsSingly_ = random_->below(2) == 0;
+    hasFrequentFaults_ = random_->below(4) == 0;
+    sendsSingleBatches_ = random_->below(2) == 0;
     trace_.logEvent("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers);
   }
   ~Quorum() {
@@ -72,7 +72,7 @@ class Quorum {
     for (std::size_t i = 0; i < nodes_.size(); ++i) scheduler_.in(Millis(random_->below(100)), [this, i] { start(i); });
     const TimePoint faultsEnd = scheduler_.now() + kFaultDuration;
     while (scheduler_.now() < faultsEnd && trace_.isGood()) {
-      scheduler_.pass(Millis(random_->below(isHasty_ ? 100 : 400)));
+      scheduler_.pass(Millis(random_->below(hasFrequentFaults_ ? 100 : 400)));
       reapEnded();
       if (random_->below(3) == 0)
         injectFault();
@@ -336,7 +336,7 @@ class Quorum {
     if (const auto* piece = std::get_if<broker::raft::SnapshotRequest>(&request))
       driver.serve(*piece, kSnapshotBytes, respond);
     if (const auto* fetch = std::get_if<FetchRequest>(&request)) {
-      driver.serve(*fetch, sendsSingly_ ? 1 : kFetchBytes, Millis(500), [respond](FetchResponse response) {
+      driver.serve(*fetch, sendsSingleBatches_ ? 1 : kFetchBytes, Millis(500), [respond](FetchResponse response) {
         response.records = test::joined(response.records);
         respond(std::move(response));
       });
@@ -394,8 +394,8 @@ class Quorum {
   bool isDynamic_ = false;           ///< voters are added and removed
   unsigned int snapshotOnceIn_ = 0;  ///< snapshot after one in this many commits; 0 means never
   bool isFaultFree_ = false;         ///< the faults have ended
-  bool isHasty_ = false;             ///< faults follow each other closely
-  bool sendsSingly_ = false;         ///< one batch per response
+  bool hasFrequentFaults_ = false;   ///< faults follow each other closely
+  bool sendsSingleBatches_ = false;  ///< one batch per response
   std::map<std::pair<std::int32_t, std::int32_t>, TimePoint> cuts_;
   TimePoint slowUntil_ = {};
   std::uint64_t lastValue_ = 0;

@@ -55,7 +55,7 @@ void Cluster::notifyBrokers() {
 }
 
 /// The old leader's unreplicated records are either lost or already on the new leader.
-void Cluster::lead(Partition& partition, int leader) {
+void Cluster::setLeader(Partition& partition, int leader) {
   partition.leader = leader;
   partition.log->endEpoch(partition.epoch);
   ++partition.epoch;
@@ -132,7 +132,7 @@ void Cluster::moveLeader(const std::string& name, std::int32_t index) {
   Partition& partition = topic->second.partitions[static_cast<std::size_t>(index)];
   const int to = anyReplica(*next, partition, partition.leader);
   if (to == kNoBroker) return;
-  lead(partition, to);
+  setLeader(partition, to);
   world_.trace().logEvent("broker {} becomes the leader of {}-{}, epoch {}", to, name, index, partition.epoch);
   publish(std::move(next));
 }
@@ -148,22 +148,22 @@ void Cluster::moveCoordinator() {
 
 // ---- nodes ----------------------------------------------------------------------------------------------------------
 
-void Cluster::notice(int id) {
+void Cluster::scheduleLivenessCheck(int id) {
   world_.in(settings_.noticesWithin, [this, id] {
-    const bool lives = broker(id).isHealthy();
-    if (image_->alive.contains(id) == lives) return;
+    const bool isHealthy = broker(id).isHealthy();
+    if (image_->alive.contains(id) == isHealthy) return;
     auto next = edit();
-    if (lives)
+    if (isHealthy)
       next->alive.insert(id);
     else
       next->alive.erase(id);
-    world_.trace().logEvent("the controller notices that broker {} {}", id, lives ? "is back" : "is gone");
+    world_.trace().logEvent("the controller notices that broker {} {}", id, isHealthy ? "is back" : "is gone");
     if (next->controller == id || next->controller == kNoBroker) next->controller = anyAlive(*next, kNoBroker);
     if (next->coordinator == id || next->coordinator == kNoBroker) next->coordinator = anyAlive(*next, kNoBroker);
     for (auto& [name, topic] : next->topics) {
       for (Partition& partition : topic.partitions) {
         if (partition.leader == id || partition.leader == kNoBroker)
-          lead(partition, anyReplica(*next, partition, kNoBroker));
+          setLeader(partition, anyReplica(*next, partition, kNoBroker));
       }
     }
     publish(std::move(next));
@@ -175,7 +175,7 @@ void Cluster::crash(int id) {
   world_.trace().logEvent("broker {} crashes", id);
   broker(id).end();
   broker(id).link().refuse();
-  notice(id);
+  scheduleLivenessCheck(id);
 }
 
 void Cluster::losePower(int id) {
@@ -184,7 +184,7 @@ void Cluster::losePower(int id) {
   broker(id).end();
   broker(id).link().forgetAll();
   broker(id).link().cut();
-  notice(id);
+  scheduleLivenessCheck(id);
 }
 
 void Cluster::restart(int id) {
@@ -193,21 +193,21 @@ void Cluster::restart(int id) {
   broker(id).begin();
   broker(id).link().listen();
   broker(id).link().heal();
-  notice(id);
+  scheduleLivenessCheck(id);
 }
 
 void Cluster::freeze(int id) {
   if (!broker(id).isHealthy()) return;
   world_.trace().logEvent("broker {} freezes", id);
   broker(id).freeze();
-  notice(id);
+  scheduleLivenessCheck(id);
 }
 
 void Cluster::thaw(int id) {
   if (!broker(id).isRunning() || broker(id).isHealthy()) return;
   world_.trace().logEvent("broker {} resumes", id);
   broker(id).thaw();
-  notice(id);
+  scheduleLivenessCheck(id);
 }
 
 void Cluster::swapAddresses(int first, int second) {

@@ -109,8 +109,8 @@ class Cluster {
   [[nodiscard]] std::shared_ptr<Image> edit() const { return std::make_shared<Image>(*image_); }
   void publish(std::shared_ptr<Image> image);
   void notifyBrokers();
-  void notice(int broker);
-  void lead(Partition& partition, int leader);
+  void scheduleLivenessCheck(int broker);
+  void setLeader(Partition& partition, int leader);
   void grow(const Image& image, Topic& topic, int partitions);
   [[nodiscard]] int anyReplica(const Image& image, const Partition& partition, int except);
   [[nodiscard]] int anyAlive(const Image& image, int except);

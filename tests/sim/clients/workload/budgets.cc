@@ -32,7 +32,7 @@ void SendBudget::hold(SentRecord& sent, bool mayLackRoom) {
   if (*held_ <= limit_) return;
   // The producer frees a batch just before it calls the callbacks.
   context_.world.in(Millis(10), [&context = context_, &app = app_, held = held_, limit = limit_] {
-    if (*held > limit && context.world.isAtRest())
+    if (*held > limit && context.world.isIdle())
       context.reportViolation("a producer holds more than buffer.memory", fmt::format("{}: {} bytes", app.name, *held));
   });
 }
@@ -51,7 +51,7 @@ void checkBatchSize(Context& context, const App& writer, BytesView batch) {
 
 /// The consumer may fetch while less than fetch.max.bytes is buffered and one more response is arriving.
 void checkFetchBudget(Context& context, const App& reader, const FetchSession& session) {
-  if (!context.world.isAtRest()) return;  // a poll() may be about to return records
+  if (!context.world.isIdle()) return;  // a poll() may be about to return records
   const Topic& topic = *context.cluster.image().topic(Context::kTopic);
   auto& furthest = context.history.furthest[reader.name];
   std::size_t all = 0;

@@ -54,13 +54,13 @@ const char* GroupHistory::violationOf(const Partition& state, const ObservedComm
 }
 
 void GroupHistory::seeksCoordinator(const Request& request) {
-  constexpr int kUnderWay = 5;  // more than a member sends without waiting for a response
+  constexpr int kMaxInFlight = 5;  // more than a member sends without waiting for a response
   int& count = misdirected_[request.client()];
   if (request.api() == protocol::ApiKey::FindCoordinator) {
     count = 0;
   } else if (request.from()->isOpen()) {
     ++count;
-    if (count > kUnderWay) context_.reportViolation("a member ignores NOT_COORDINATOR", request.client());
+    if (count > kMaxInFlight) context_.reportViolation("a member ignores NOT_COORDINATOR", request.client());
   }
 }
 
@@ -79,7 +79,7 @@ bool GroupHistory::hasUnread(std::int32_t partition) const {
   return at < partitions.size() && reached(partition) < partitions[at].log->highWatermark();
 }
 
-std::int32_t GroupHistory::behind() const {
+std::int32_t GroupHistory::unreadPartition() const {
   for (std::int32_t i = 0; i < context_.plan.partitions; ++i) {
     if (hasUnread(i)) return i;
   }

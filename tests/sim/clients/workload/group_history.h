@@ -35,7 +35,7 @@ class GroupHistory {
   [[nodiscard]] std::int64_t reached(std::int32_t partition) const;
   [[nodiscard]] bool hasUnread(std::int32_t partition) const;
   /// Returns the first partition with records that no member has read, or -1.
-  [[nodiscard]] std::int32_t behind() const;
+  [[nodiscard]] std::int32_t unreadPartition() const;
   /// Checks that the final committed offsets match the latest successful commits.
   void checkCommitted(const std::string& group);
 

@@ -29,7 +29,7 @@ void Member::run() {
     consumer.subscribe({Context::kTopic}, std::shared_ptr<RebalanceListener>(std::shared_ptr<void>(), this));
     lastPolled_ = context_.world.now();
     Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
-    live(consumer, wakeups);
+    pollLoop(consumer, wakeups);
     isClosing_ = true;
     if (loop.isOnLoop()) mustLose_ = false;  // its last poll did not wait for the verdict on its silence
     if (context_.isOver()) return;
@@ -47,18 +47,18 @@ void Member::run() {
   }
 }
 
-bool Member::isDone() const { return context_.activeWriters == 0 && behind() < 0; }
+bool Member::isDone() const { return context_.activeWriters == 0 && unreadPartition() < 0; }
 
-std::int32_t Member::behind() const {
+std::int32_t Member::unreadPartition() const {
   for (const std::int32_t partition : owned_) {
     if (group_.hasUnread(partition)) return partition;
   }
-  return group_.behind();
+  return group_.unreadPartition();
 }
 
 bool Member::isFaultFree() const { return context_.world.sinceStart() > context_.faultFreeAt; }
 
-void Member::live(Consumer& consumer, Wakeups& wakeups) {
+void Member::pollLoop(Consumer& consumer, Wakeups& wakeups) {
   while (!context_.isOver() && !isDone()) {
     if (context_.activeWriters > 0 && random_->below(50) == 0) wakeups.in(Millis(random_->below(200)));
     try {
@@ -76,9 +76,10 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
       wasWoken_ = true;
     }
     const bool isLast = context_.activeWriters == 0;
-    if (isLast && context_.world.sinceStart() > context_.writtenAt + context_.plan.groupRecovery() && behind() >= 0) {
+    if (isLast && context_.world.sinceStart() > context_.writtenAt + context_.plan.groupRecovery() &&
+        unreadPartition() >= 0) {
       context_.reportViolation("a group does not read a partition on a healthy cluster",
-                               fmt::format("partition {}", behind()));
+                               fmt::format("partition {}", unreadPartition()));
       return;
     }
     if (isLast) continue;
@@ -250,18 +251,18 @@ void Member::onPartitionsAssigned(const TopicPartitions& partitions) {
 
 void Member::onPartitionsRevoked(const TopicPartitions& partitions) {
   if (mustLose_) context_.reportViolation("a member that was silent for too long gets onPartitionsRevoked", app_.name);
-  giveUp(partitions, "gives back", context_.plan.isCooperative);
+  releasePartitions(partitions, "gives back", context_.plan.isCooperative);
 }
 
 void Member::onPartitionsLost(const TopicPartitions& partitions) {
   const bool mayBeJoining = isClosing_ && context_.plan.isCooperative;  // then it cannot commit
-  if (!std::exchange(mustLose_, false) && !mayBeJoining && isKept())
+  if (!std::exchange(mustLose_, false) && !mayBeJoining && mustStayInGroup())
     context_.reportViolation("a member loses its partitions without cause", app_.name);
-  giveUp(partitions, "loses", false);
+  releasePartitions(partitions, "loses", false);
 }
 
 /// A group survives a coordinator change.
-bool Member::isKept() const {
+bool Member::mustStayInGroup() const {
   const auto& faults = context_.plan.faults;
   if (context_.world.suspendedFor() != Duration::zero()) return false;  // all clients were silent
   return app_.time("session.timeout.ms") > Millis(2000) && longestPause_ < app_.time("max.poll.interval.ms") / 2 &&
@@ -272,7 +273,7 @@ bool Member::isKept() const {
              });
 }
 
-void Member::giveUp(const TopicPartitions& partitions, const char* call, bool mayKeepSome) {
+void Member::releasePartitions(const TopicPartitions& partitions, const char* call, bool mayKeepSome) {
   context_.world.trace().logEvent("{} {} partitions {}", app_.name, call, listOf(partitions));
   bool wasOwned = true;
   for (const TopicPartition& topicPartition : partitions) {

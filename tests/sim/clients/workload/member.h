@@ -36,7 +36,7 @@ class Member final : public RebalanceListener {
     std::function<void()> succeed;  ///< records the successful commit in the GroupHistory
   };
   /// Polls until the work is done, or until the application restarts.
-  void live(Consumer& consumer, Wakeups& wakeups);
+  void pollLoop(Consumer& consumer, Wakeups& wakeups);
   void pollOnce(Consumer& consumer);
   void suspend();
   void notePause();
@@ -49,15 +49,15 @@ class Member final : public RebalanceListener {
   [[nodiscard]] bool commitSync(Consumer& consumer, Millis timeout);
   /// Returns whether a commit that starts now must not time out.
   [[nodiscard]] bool hasTimeToCommit(Millis timeout) const;
-  void giveUp(const TopicPartitions& partitions, const char* call, bool mayKeepSome);
+  void releasePartitions(const TopicPartitions& partitions, const char* call, bool mayKeepSome);
   /// Returns a partition with unread records, or -1. A partition that was added later counts only if this member owns
   /// it.
-  [[nodiscard]] std::int32_t behind() const;
+  [[nodiscard]] std::int32_t unreadPartition() const;
   [[nodiscard]] bool isDone() const;
   [[nodiscard]] bool isFaultFree() const;
   /// Returns whether the member has gone long enough without polling to lose its partitions.
   [[nodiscard]] bool wasSilent() const;
-  [[nodiscard]] bool isKept() const;
+  [[nodiscard]] bool mustStayInGroup() const;
 
   Context& context_;
   const App& app_;

@@ -182,7 +182,7 @@ Plan planOf(const WorkloadSpec& workload, std::uint64_t seed) {
   plan.brokersLearnWithin = draw.oneOf({Millis(1), Millis(20), Millis(200)});
   plan.controllerNoticesWithin = draw.oneOf({Millis(50), Millis(500)});
   plan.yieldOnceIn = draw.oneOf({0U, 0U, 3U, 20U});
-  plan.works = draw.time(200, 2000);
+  plan.minWriteTime = draw.time(200, 2000);
   addApps(draw, plan);
   addFaults(draw, plan);
   plan.writesUntilDeadline = draw.onceIn(5);

@@ -115,7 +115,7 @@ struct Plan {
   Millis brokersLearnWithin{20};
   Millis controllerNoticesWithin{300};
   std::uint32_t yieldOnceIn = 0;  ///< yield at one in this many lock acquisitions
-  Millis works{2000};             ///< writers write for at least this long
+  Millis minWriteTime{2000};      ///< writers write for at least this long
   /// If true, writers continue until the recovery deadline. Otherwise they stop as soon as everything works again.
   bool writesUntilDeadline = false;
   bool hasFloods = false;      ///< writers sometimes send hundreds of KB at once
@@ -159,7 +159,7 @@ struct Plan {
   /// Returns the longest time from faultFreeAt() until every client works normally again.
   [[nodiscard]] Millis recovery() const;
   /// Returns the time after which nothing may fail.
-  [[nodiscard]] Millis healthyAt() const { return std::max(works, faultFreeAt() + recovery()); }
+  [[nodiscard]] Millis healthyAt() const { return std::max(minWriteTime, faultFreeAt() + recovery()); }
   /// Returns the extra time that a group may need to expire a dead member and rebalance.
   [[nodiscard]] Millis groupRecovery() const;
 };

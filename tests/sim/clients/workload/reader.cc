@@ -15,13 +15,14 @@ void Reader::run() {
   for (std::int32_t i = 0; i < context_.plan.partitions; ++i) partitions.push_back({Context::kTopic, i});
   consumer.assign(partitions);
   Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
-  while (!context_.isOver() && (context_.activeWriters > 0 || behind() >= 0)) {
+  while (!context_.isOver() && (context_.activeWriters > 0 || unreadPartition() >= 0)) {
     toleratingRefusals(context_, [&] { pollOnce(loop, wakeups); });
     if (context_.activeWriters > 0) {
-      distract(consumer);
+      maybeSleepSeekOrPause(consumer);
     } else if (!paused_.empty()) {
       pauseOrResume(consumer, *paused_.begin());
-    } else if (context_.world.sinceStart() > std::max(context_.writtenAt, healthyAt_) + kDrain && behind() >= 0) {
+    } else if (context_.world.sinceStart() > std::max(context_.writtenAt, healthyAt_) + kDrain &&
+               unreadPartition() >= 0) {
       reportLag();
       return;
     }
@@ -62,7 +63,7 @@ void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
 
 // ---- what else applications do --------------------------------------------------------------------------------------
 
-void Reader::distract(Consumer& consumer) {
+void Reader::maybeSleepSeekOrPause(Consumer& consumer) {
   const auto partition =
       static_cast<std::int32_t>(random_->below(static_cast<std::uint64_t>(context_.plan.partitions)));
   if (random_->below(30) == 0) context_.world.sleep(Millis(random_->below(300)));
@@ -92,7 +93,7 @@ void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
 }
 
 void Reader::reportLag() {
-  const std::int32_t partition = behind();
+  const std::int32_t partition = unreadPartition();
   const auto& log =
       *context_.cluster.image().topic(Context::kTopic)->partitions[static_cast<std::size_t>(partition)].log;
   context_.reportViolation("a partition is not read on a healthy cluster",
@@ -100,7 +101,7 @@ void Reader::reportLag() {
                                        partition, next_[partition], log.highWatermark()));
 }
 
-std::int32_t Reader::behind() const {
+std::int32_t Reader::unreadPartition() const {
   const Topic* topic = context_.cluster.image().topic(Context::kTopic);
   for (std::int32_t i = 0; i < context_.plan.partitions; ++i) {
     const auto at = next_.find(i);

@@ -27,11 +27,11 @@ class Reader {
   using Consumer = klamm::Consumer<std::string, std::string>;
   void pollOnce(LoopConsumer& loop, Wakeups& wakeups);
   void take(const ConsumerRecord<std::string, std::string>& record);
-  void distract(Consumer& consumer);
+  void maybeSleepSeekOrPause(Consumer& consumer);
   void seekBack(Consumer& consumer, std::int32_t partition);
   void pauseOrResume(Consumer& consumer, std::int32_t partition);
   /// Returns the first partition with unread records, or -1.
-  [[nodiscard]] std::int32_t behind() const;
+  [[nodiscard]] std::int32_t unreadPartition() const;
   void reportLag();
 
   Context& context_;

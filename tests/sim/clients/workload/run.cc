@@ -78,8 +78,8 @@ void watchRequests(Context& context) {
 /// The library caches batch memory per OS thread. Fill that cache first, so that earlier runs cannot change which
 /// allocation fails.
 void keepMemory() {
-  static bool isKept = false;
-  if (std::exchange(isKept, true)) return;
+  static bool mustStayInGroup = false;
+  if (std::exchange(mustStayInGroup, true)) return;
   constexpr std::size_t kMoreThanAnyBatch = 2'000'000;
   const std::vector<std::byte> value(kMoreThanAnyBatch);
   record::BatchBuilder builder;
@@ -116,15 +116,15 @@ struct RunState {
 void checkEnd(Context& context, GroupHistory& group, World::StopReason end) {
   if (context.isOver()) return;
   if (end == World::StopReason::Stuck) {
-    context.reportViolation("threads wait for ever", context.world.whoWaits());
+    context.reportViolation("threads wait for ever", context.world.waitingThreadNames());
     return;
   }
   if (end == World::StopReason::TooLate) {
-    context.reportViolation("the run does not end", context.world.whoWaits());
+    context.reportViolation("the run does not end", context.world.waitingThreadNames());
     return;
   }
   if (end == World::StopReason::TooBusy) {
-    context.reportViolation("threads are in a livelock", context.world.whoWaits());
+    context.reportViolation("threads are in a livelock", context.world.waitingThreadNames());
     return;
   }
   checkLogs(context);

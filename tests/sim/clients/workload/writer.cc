@@ -25,7 +25,7 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
   World::ThreadId thread = 0;
   if (app_.sendsFromTwoThreads())
     thread = context_.world.start(app_.name + "b", [&] { second.workWhile([&] { return !isFlushed; }); });
-  const Millis faultsEnd = std::max(context_.plan.works, context_.faultFreeAt);
+  const Millis faultsEnd = std::max(context_.plan.minWriteTime, context_.faultFreeAt);
   self.workWhile([&] { return context_.world.sinceStart() < faultsEnd; });
   awaitRecovery(self);
   if (writesUntilDeadline()) self.workWhile([&] { return context_.world.sinceStart() < context_.healthyAt; });
@@ -42,7 +42,7 @@ void Writer::work(SimProducer& producer, SendingThread& self) {
 /// Threads that pause for random times almost never race, so start these two at the same moment.
 void Writer::flushWhileSending(SendingThread& self, SendingThread& second) {
   const World::ThreadId thread = context_.world.start(app_.name + "b", [&] { second.sendOne(0); });
-  context_.world.giveWay();
+  context_.world.yield();
   self.flush(flushLimit());
   context_.world.join(thread);
   second.flush(flushLimit());
