@@ -121,12 +121,12 @@ function App() {
   const [{ page: name, query }, setRoute] = useState(readRoute);
   useListener("hashchange", () => setRoute(readRoute()));
   useListener("keydown", onKey);
-  const page = PAGES.find((one) => one.name === name) ?? PAGES[0];
+  const page = PAGES.find((entry) => entry.name === name) ?? PAGES[0];
   const subject = JSON.stringify([page.name, query.topic, query.group]);
   const state = usePolling(`${page.name}?${new URLSearchParams(query)}`, subject);
   document.title = visible([query.topic ?? query.group, page.title, "Klamm"].filter(Boolean).join(" · "));
-  const tab = (one, i) => html`
-    <a href=${link(one.name)} data-key=${i + 1} aria-current=${one === page ? "page" : null}><${Icon} name=${one.name} />${one.title}</a>`;
+  const tab = (entry, i) => html`
+    <a href=${link(entry.name)} data-key=${i + 1} aria-current=${entry === page ? "page" : null}><${Icon} name=${entry.name} />${entry.title}</a>`;
   return html`
     <header class="top">
       <span class="brand"><img src="logo.svg" alt="" />Klamm</span>

@@ -55,8 +55,8 @@ function FaultButton({ fault: [label, icon, commands, isEnabled], id, spell, onS
 }
 
 function Node({ id, data, ...rest }) {
-  const node = data.nodes.find((one) => one.id === id) ?? {};
-  const own = data.ownNodes?.find((one) => one.id === id);
+  const node = data.nodes.find((entry) => entry.id === id) ?? {};
+  const own = data.ownNodes?.find((entry) => entry.id === id);
   const [tone, state] = stateOf(node, own, data);
   const role = node.isBroker
     ? `leads ${integer(node.leaders)} of ${count(node.replicas, "partition")}`

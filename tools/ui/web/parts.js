@@ -50,7 +50,7 @@ function keepEnd(box) {
   delete box.dataset.end;
   const { scrollWidth, clientWidth, textContent } = box.firstChild;
   if (scrollWidth <= clientWidth) return;
-  const letters = Array.from(new Intl.Segmenter().segment(textContent.slice(-LONGEST_END)), (one) => one.segment);
+  const letters = Array.from(new Intl.Segmenter().segment(textContent.slice(-LONGEST_END)), (letter) => letter.segment);
   const fitting = ((textContent.length > LONGEST_END ? textContent : letters).length * clientWidth) / scrollWidth;
   box.dataset.end = letters.slice(-Math.max(1, Math.floor(fitting / 2) - 1)).join("");
 }

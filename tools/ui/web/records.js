@@ -21,7 +21,7 @@ function searchOf(query, topic) {
     isPattern: mode === "pattern",
     isBackward: !start,
     isReadCommitted: !query.uncommitted,
-    from: start === "offset" && offset ? partitions.map((one) => `${one}:${offset.replaceAll(",", "")}`).join(",") : "",
+    from: start === "offset" && offset ? partitions.map((id) => `${id}:${offset.replaceAll(",", "")}`).join(",") : "",
     since: start === "time" && time ? String(Math.max(0, new Date(time))) : null,
   };
 }

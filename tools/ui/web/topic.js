@@ -87,7 +87,7 @@ function Replicas({ data, query }) {
   return html`
     <${Card} title="Replicas" kind="first" tools=${tools}>
       ${partitions.total === 0 && html`<${Empty} icon="check" title="All partitions are healthy" />`}
-      ${partitions.rows.map((one) => html`<${Partition} key="${topic.id}/${one.partition}" partition=${one} isPending=${data.isPending} />`)}
+      ${partitions.rows.map((row) => html`<${Partition} key="${topic.id}/${row.partition}" partition=${row} isPending=${data.isPending} />`)}
       <${Pager} list=${partitions} />
     <//>`;
 }
