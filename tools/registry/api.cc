@@ -62,17 +62,22 @@ constexpr Route kRoutes[] = {
     {"GET", "/contexts", &RequestHandler::listContexts, FromMemory::IfFound},
 };
 
+/// Returns the member that a segment of a route stands for, or null if the segment is literal.
+std::string* placeholderIn(PathValues& values, std::string_view segment) {
+  if (segment == "SUBJECT") return &values.subject;
+  if (segment == "VERSION") return &values.version;
+  if (segment == "ID") return &values.id;
+  if (segment == "GUID") return &values.guid;
+  return nullptr;
+}
+
 std::optional<PathValues> match(const Route& route, std::span<const std::string> segments) {
   if (!segments.empty() && !route.path.substr(1).starts_with(segments[0])) return std::nullopt;
   const std::vector<std::string> pattern = http::segmentsOf(route.path);
   if (pattern.size() != segments.size()) return std::nullopt;
   PathValues values;
   for (std::size_t i = 0; i < pattern.size(); ++i) {
-    std::string* const value = pattern[i] == "SUBJECT"   ? &values.subject
-                               : pattern[i] == "VERSION" ? &values.version
-                               : pattern[i] == "ID"      ? &values.id
-                               : pattern[i] == "GUID"    ? &values.guid
-                                                         : nullptr;
+    std::string* const value = placeholderIn(values, pattern[i]);
     if (value != nullptr ? segments[i].empty() : segments[i] != pattern[i]) return std::nullopt;
     if (value != nullptr) *value = segments[i];
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "registry/fields.h"
 
 namespace klamm::registry {
@@ -23,6 +24,9 @@ Status History::read(std::string_view record) try {
     KLAMM_TRY(readChange(static_cast<std::size_t>(numberOf("sequence")), record));
   }
   highestId_ = std::max(highestId_, id);
+  // The history includes everything that counts as stored.
+  KLAMM_CHECK(topic_.changes <= changes_.size());
+  KLAMM_CHECK(topic_.reservedId <= reservedId_ && reservedId_ <= highestId_);
   return {};
 } catch (const ApiError& error) {
   return fail(ErrorCode::IllegalState, error.what());

@@ -113,8 +113,10 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
   }
 
   http::Response handle(const http::Request& request) {
-    if (const MutexLock lock(stateMutex_); auto response = registry::respondFromMemory(state_, request))
-      return *std::move(response);
+    {
+      const MutexLock lock(stateMutex_);
+      if (auto response = registry::respondFromMemory(state_, request)) return *std::move(response);
+    }
     const TimePoint deadline = after(systemClock().now(), timeout_);
     Turn turn(*this);
     if (!turn.await(deadline))

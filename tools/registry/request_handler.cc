@@ -79,8 +79,8 @@ bool RequestHandler::flag(std::string_view name) const {
 }
 
 bool RequestHandler::wantsOnlyDeleted() const {
-  return flag("deletedOnly") || flag("deleted_only");
-}  // Python's spelling
+  return flag("deletedOnly") || flag("deleted_only");  // Python's spelling
+}
 
 Json RequestHandler::page(Json list) const {
   const auto count = [&](std::string_view name, std::ptrdiff_t byDefault) {
@@ -127,7 +127,7 @@ std::int32_t RequestHandler::requireVersion(bool includesDeleted) const {
     throw ApiError(Code::VersionNotFound, fmt::format("Version {} not found in subject '{}'", number, path_.subject));
   if (number != kLatest) return number;
   // Clients pass deleted=true with every version, but must not write with a deleted schema.
-  const VersionNumbers live = numbersOf(path_.subject, false);
+  const VersionNumbers live = numbersOf(path_.subject, /*includesDeleted=*/false);
   return live.empty() || flag("permanent") ? *numbers.rbegin() : *live.rbegin();
 }
 
@@ -161,10 +161,10 @@ Json RequestHandler::describe(const Schema& schema, const std::string& guid) con
 }
 
 Json RequestHandler::describe(const SubjectVersion& use) const {
-  const StoredSchema& stored = state_.schemas.at(state_.subjects.at(use.first).at(use.second).id);
+  const StoredSchema& stored = state_.schemas.at(state_.subjects.at(use.subject).at(use.version).id);
   Json json = describe(stored.schema, stored.guid);
-  json["subject"] = use.first;
-  json["version"] = use.second;
+  json["subject"] = use.subject;
+  json["version"] = use.version;
   if (state_.isDeleted(use)) json["deleted"] = true;
   return json;
 }
@@ -182,7 +182,8 @@ Json RequestHandler::listSchemas() {
   std::size_t bytes = 0;
   for (Json& entry : list) {
     entry = describe({entry[0].get<std::string>(), entry[1].get<std::int32_t>()});
-    if ((bytes += textOf(entry).size()) > kMaxListBytes)
+    bytes += textOf(entry).size();
+    if (bytes > kMaxListBytes)
       throw ApiError(Code::BadRequest, "The list exceeds 32 MiB: use the parameters offset and limit");
   }
   return list;
@@ -205,8 +206,8 @@ Json RequestHandler::listIdsOfGuid() {
 Json RequestHandler::listSubjectsOfSchema() {
   Json list = Json::array();
   for (const SubjectVersion& use : state_.schemas.at(requireId()).uses) {
-    if ((flag("deleted") || !state_.isDeleted(use)) && (list.empty() || list.back() != use.first))
-      list.push_back(use.first);
+    if ((flag("deleted") || !state_.isDeleted(use)) && (list.empty() || list.back() != use.subject))
+      list.push_back(use.subject);
   }
   return page(std::move(list));
 }
@@ -214,7 +215,7 @@ Json RequestHandler::listSubjectsOfSchema() {
 Json RequestHandler::listUsesOfSchema() {
   Json list = Json::array();
   for (const SubjectVersion& use : state_.schemas.at(requireId()).uses)
-    if (flag("deleted") || !state_.isDeleted(use)) list.push_back({{"subject", use.first}, {"version", use.second}});
+    if (flag("deleted") || !state_.isDeleted(use)) list.push_back({{"subject", use.subject}, {"version", use.version}});
   return page(std::move(list));
 }
 
@@ -222,7 +223,7 @@ Json RequestHandler::listSubjects() {
   const std::string prefix = withoutContext(parameter("subjectPrefix"));
   Json list = Json::array();
   for (const auto& [subject, versions] : state_.subjects) {
-    const bool isDeleted = numbersOf(subject, false).empty();
+    const bool isDeleted = numbersOf(subject, /*includesDeleted=*/false).empty();
     if (subject.starts_with(prefix) && (wantsOnlyDeleted() ? isDeleted : !isDeleted || flag("deleted")))
       list.push_back(subject);
   }
@@ -248,7 +249,7 @@ Json RequestHandler::getVersionText() { return getVersion()["schema"]; }
 Json RequestHandler::listReferrers() {
   Json list = Json::array();
   const auto isLive = [this](const SubjectVersion& use) { return !state_.isDeleted(use); };
-  for (const std::int32_t id : versionAt(requireVersion(true)).referrers)
+  for (const std::int32_t id : versionAt(requireVersion(/*includesDeleted=*/true)).referrers)
     if (flag("deleted") || std::ranges::any_of(state_.schemas.at(id).uses, isLive)) list.push_back(id);
   return page(std::move(list));
 }
@@ -289,7 +290,7 @@ const StoredSchema* RequestHandler::findSame(const Schema& printed, const std::s
     }
   };
   // After a start, nothing is parsed yet. Missing another subject's schema costs only a second id, so those can wait.
-  const VersionNumbers all = numbersOf(path_.subject, true);
+  const VersionNumbers all = numbersOf(path_.subject, /*includesDeleted=*/true);
   for (auto number = all.rbegin(); number != all.rend(); ++number)
     identify(state_.schemas.at(versionAt(*number).id), kMaxComparedBytes);
   std::vector<const StoredSchema*> same;
@@ -299,7 +300,7 @@ const StoredSchema* RequestHandler::findSame(const Schema& printed, const std::s
       same.push_back(&stored);
   }
   if (same.size() < 2) return same.empty() ? nullptr : same.front();
-  const VersionNumbers live = numbersOf(path_.subject, false);
+  const VersionNumbers live = numbersOf(path_.subject, /*includesDeleted=*/false);
   const std::string given = sortedJson(givenText);
   return std::ranges::max(same, {}, [&](const StoredSchema* stored) {
     const std::int32_t id = state_.idFor(stored->guid);
@@ -316,7 +317,8 @@ RequestHandler::CandidateSchema RequestHandler::readCandidate(bool isForRegistra
   for (auto& [name, subject, version] : schema.references) {
     subject = withoutContext(subject);
     if (version == kLatest) {
-      if (const VersionNumbers live = numbersOf(subject, false); !live.empty()) version = *live.rbegin();
+      if (const VersionNumbers live = numbersOf(subject, /*includesDeleted=*/false); !live.empty())
+        version = *live.rbegin();
     }
     if (const Version* found = state_.find(subject, version);
         found == nullptr || (isForRegistration && found->isDeleted))
@@ -371,14 +373,14 @@ std::vector<std::string> RequestHandler::conflictsOf(const CandidateSchema& cand
 
 Json RequestHandler::lookUp() {
   const VersionNumbers numbers = requireSubject(flag("deleted"));
-  const auto number = versionWith(readCandidate(false).id, numbers);
+  const auto number = versionWith(readCandidate(/*isForRegistration=*/false).id, numbers);
   if (!number) throw ApiError(Code::SchemaNotFound, "Schema not found");
   return describe({path_.subject, *number});
 }
 
 Json RequestHandler::registerSchema() {
-  const CandidateSchema candidate = readCandidate(true);
-  const VersionNumbers live = numbersOf(path_.subject, false);
+  const CandidateSchema candidate = readCandidate(/*isForRegistration=*/true);
+  const VersionNumbers live = numbersOf(path_.subject, /*includesDeleted=*/false);
   if (const auto number = versionWith(candidate.id, live)) return describe({path_.subject, *number});
   if (const auto conflicts = conflictsOf(candidate, live); !conflicts.empty())
     throw ApiError(
@@ -390,17 +392,19 @@ Json RequestHandler::registerSchema() {
   Json response = describe(candidate.schema, candidate.guid);
   Json fields = toJson(candidate.schema);
   response["subject"] = path_.subject;
-  response["version"] = fields["version"] = state_.nextVersion(path_.subject);
+  const std::int32_t version = state_.nextVersion(path_.subject);
+  response["version"] = version;
+  fields["version"] = version;
   fields["id"] = candidate.id;
   store("register", std::move(fields));
   return response;
 }
 
 Json RequestHandler::checkCompatibility() {
-  VersionNumbers numbers = numbersOf(path_.subject, false);
+  VersionNumbers numbers = numbersOf(path_.subject, /*includesDeleted=*/false);
   const bool isFirstVersion = numbers.empty() && path_.version == "latest";  // deployments check before they register
-  if (!path_.version.empty() && !isFirstVersion) numbers = {requireVersion(false)};
-  const auto conflicts = conflictsOf(readCandidate(false), numbers);
+  if (!path_.version.empty() && !isFirstVersion) numbers = {requireVersion(/*includesDeleted=*/false)};
+  const auto conflicts = conflictsOf(readCandidate(/*isForRegistration=*/false), numbers);
   Json json = {{"is_compatible", conflicts.empty()}};
   if (flag("verbose")) json["messages"] = conflicts;
   return json;
@@ -422,14 +426,14 @@ void RequestHandler::remove(const VersionNumbers& numbers) {
   const bool isPermanent = flag("permanent");
   if (const auto use = state_.referrerOf(path_.subject, numbers, isPermanent))
     throw ApiError(Code::Referenced,
-                   fmt::format("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->second,
-                               use->first, path_.subject, isPermanent ? "permanently " : ""));
+                   fmt::format("Version {} of subject '{}' refers to subject '{}': delete it {}first", use->version,
+                               use->subject, path_.subject, isPermanent ? "permanently " : ""));
   store(isPermanent ? "purge" : "delete", {{"versions", numbers}});
 }
 
 Json RequestHandler::deleteSubject() {
-  const VersionNumbers all = requireSubject(true);
-  const VersionNumbers live = numbersOf(path_.subject, false);
+  const VersionNumbers all = requireSubject(/*includesDeleted=*/true);
+  const VersionNumbers live = numbersOf(path_.subject, /*includesDeleted=*/false);
   if (flag("permanent") && !live.empty())
     throw ApiError(Code::SubjectNotDeleted,
                    fmt::format("First delete subject '{}' without permanent=true", path_.subject));
@@ -441,7 +445,7 @@ Json RequestHandler::deleteSubject() {
 }
 
 Json RequestHandler::deleteVersion() {
-  const std::int32_t number = requireVersion(true);
+  const std::int32_t number = requireVersion(/*includesDeleted=*/true);
   if (flag("permanent") && !versionAt(number).isDeleted)
     throw ApiError(Code::VersionNotDeleted, fmt::format("First delete version {} without permanent=true", number));
   if (!flag("permanent") && versionAt(number).isDeleted)

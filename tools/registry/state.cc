@@ -34,7 +34,8 @@ void addVersion(State& state, const std::string& subject, const Json& record) {
 
   for (const SchemaReference& reference : schema.references)
     state.subjects[reference.subject][reference.version].referrers.insert(id);
-  state.schemas.emplace(id, StoredSchema{schema, guid}).first->second.uses.emplace(subject, version);
+  StoredSchema& stored = state.schemas.emplace(id, StoredSchema{schema, guid}).first->second;
+  stored.uses.insert({.subject = subject, .version = version});
   state.idsByGuid[guid] = id;
   state.subjects[subject][version].id = id;
   state.lastId = std::max(state.lastId, id);
@@ -58,7 +59,8 @@ void markDeleted(State& state, const std::string& subject, const std::set<std::i
 }
 
 void purge(State& state, const std::string& subject, const std::set<std::int32_t>& numbers) {
-  require(!state.referrerOf(subject, numbers, true), "it deletes a version that a schema refers to");
+  require(!state.referrerOf(subject, numbers, /*includesDeleted=*/true),
+          "it deletes a version that a schema refers to");
   Versions& versions = state.subjects.at(subject);
   for (const std::int32_t number : numbers) {
     const std::int32_t id = versions.at(number).id;
@@ -94,7 +96,11 @@ Status State::apply(std::string_view record) {
       purge(*this, subject, listedVersions(*this, subject, json));
     } else {
       require(action == "configure", "its action is unknown to this version of Klamm");
-      if ((settings[subject] = readSettings(json)) == Settings()) settings.erase(subject);
+      const Settings configured = readSettings(json);
+      if (configured == Settings())
+        settings.erase(subject);
+      else
+        settings[subject] = configured;
     }
   } catch (const ApiError& error) {
     return fail(ErrorCode::IllegalState, error.what());
@@ -113,7 +119,7 @@ std::optional<SubjectVersion> State::referrerOf(const std::string& subject, cons
   for (const std::int32_t version : versions) {
     for (const std::int32_t id : subjects.at(subject).at(version).referrers) {
       for (const SubjectVersion& use : schemas.at(id).uses)
-        if ((use.first != subject || !versions.contains(use.second)) && (includesDeleted || !isDeleted(use)))
+        if ((use.subject != subject || !versions.contains(use.version)) && (includesDeleted || !isDeleted(use)))
           return use;
     }
   }

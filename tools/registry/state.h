@@ -22,6 +22,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "base/result.h"
 
@@ -39,13 +40,14 @@ struct CompatibilityLevel {
 };
 
 /// The first is the default.
-inline constexpr CompatibilityLevel kLevels[] = {{"BACKWARD", true, false},
-                                                 {"BACKWARD_TRANSITIVE", true, false, true},
-                                                 {"FORWARD", false, true},
-                                                 {"FORWARD_TRANSITIVE", false, true, true},
-                                                 {"FULL", true, true},
-                                                 {"FULL_TRANSITIVE", true, true, true},
-                                                 {"NONE"}};
+inline constexpr CompatibilityLevel kLevels[] = {
+    {.name = "BACKWARD", .isBackward = true},
+    {.name = "BACKWARD_TRANSITIVE", .isBackward = true, .isTransitive = true},
+    {.name = "FORWARD", .isForward = true},
+    {.name = "FORWARD_TRANSITIVE", .isForward = true, .isTransitive = true},
+    {.name = "FULL", .isBackward = true, .isForward = true},
+    {.name = "FULL_TRANSITIVE", .isBackward = true, .isForward = true, .isTransitive = true},
+    {.name = "NONE"}};
 
 struct Settings {
   const CompatibilityLevel* level = nullptr;
@@ -64,7 +66,15 @@ struct Version {
   std::set<std::int32_t> referrers = {};  ///< the ids of the schemas that refer to it
 };
 using Versions = std::map<std::int32_t, Version>;
-using SubjectVersion = std::pair<std::string, std::int32_t>;  ///< a subject and a version
+
+struct SubjectVersion {
+  std::string subject = {};
+  std::int32_t version = 0;
+
+  bool operator<(const SubjectVersion& other) const {
+    return std::tie(subject, version) < std::tie(other.subject, other.version);
+  }
+};
 
 struct StoredSchema {
   Schema schema = {};
@@ -82,7 +92,7 @@ struct State {
   /// Also finds a softly deleted version. Returns null if there is none.
   [[nodiscard]] const Version* find(const std::string& subject, std::int32_t version) const;
   [[nodiscard]] bool isDeleted(const SubjectVersion& use) const {
-    return subjects.at(use.first).at(use.second).isDeleted;
+    return subjects.at(use.subject).at(use.version).isDeleted;
   }
   /// Returns another version that refers to one of these, which must exist.
   [[nodiscard]] std::optional<SubjectVersion> referrerOf(const std::string& subject,

@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/check.h"
 #include "base/random.h"
 
 namespace klamm::registry {
@@ -157,7 +158,7 @@ void Store::retry(const std::function<void()>& step) {
 // ---- The topic ----
 
 void Store::open() {
-  refresh(false);
+  refresh(/*stopsAtOpenTransaction=*/false);
   if (history_.lacksChanges()) catchUp();  // otherwise the start does not wait for other registries
 }
 
@@ -197,7 +198,8 @@ void Store::requireSameTopic() {
 void Store::rewind(std::int64_t start) {
   dropConsumer();
   history_.rewind();
-  start_ = position_ = start;
+  start_ = start;
+  position_ = start;
   lastRead_ = -1;
   isInspected_ = false;
 }
@@ -258,7 +260,8 @@ void Store::restore() {
   const Millis wait = history_.isEmpty() ? kNewRegistryWait : kOldRegistryWait;
   if (isLastWriter_ && !history_.isEmpty() && !history_.lacksChanges()) {
     try {
-      commitUnlessOvertaken(sendOnce(history_.unstored(0)));  // taking over would fence the real last writer
+      const SentOffsets offsets = sendOnce(history_.unstored(0));  // taking over would fence the real last writer
+      commitUnlessOvertaken(offsets);
     } catch (const KafkaException& failure) {
       if (!isTransient(failure.error())) throw;
     }
@@ -270,7 +273,8 @@ void Store::restore() {
     const auto id = history_.isEmpty() ? kMinRandomId + systemRandom().below(kRandomIds)
                                        : static_cast<std::uint64_t>(history_.highestId()) + kReservedIds;
     const auto records = history_.unstored(static_cast<std::int32_t>(std::min<std::uint64_t>(id, INT32_MAX)));
-    if (!commitUnlessOvertaken(send(records))) backOff(0, timeSince(now));
+    const SentOffsets offsets = send(records);
+    if (!commitUnlessOvertaken(offsets)) backOff(0, timeSince(now));
   }
 }
 
@@ -278,6 +282,7 @@ void Store::restore() {
 
 /// Reads the topic to its current end. Creates it if it is missing, and starts over if it was replaced or truncated.
 void Store::refresh(bool stopsAtOpenTransaction) {
+  KLAMM_CHECK(producer_ || (!isInTransaction_ && !isLastWriter_));  // both end with the producer
   const auto offsetOf = [this](OffsetSpec which, bool readCommitted) {
     const ListOffsetsOptions options{.timeout = timeLeft(), .readCommitted = readCommitted};
     return awaitWhileSameTopic(admin_.listOffsets({{partition_, which}}, options).values.at(partition_)).offset;
@@ -291,7 +296,10 @@ void Store::refresh(bool stopsAtOpenTransaction) {
       create();  // changes nothing if only the broker's metadata is old
       throw;
     }
-    if (std::exchange(topicId_, topic.topicId) != topic.topicId) rewind(0);
+    if (topicId_ != topic.topicId) {
+      topicId_ = topic.topicId;
+      rewind(0);
+    }
     partitionCount_ = topic.partitions.size();
     if (partitionCount_ == 0) refuse("has no partitions");
     replicas_ = topic.partitions[0].replicas;
@@ -315,17 +323,22 @@ void Store::refresh(bool stopsAtOpenTransaction) {
 }
 
 void Store::catchUp() {
-  for (refresh(false); needsRestoring() || pausedUntil_; refresh(false)) {
+  refresh(/*stopsAtOpenTransaction=*/false);
+  while (needsRestoring() || pausedUntil_) {
     checkTime();
     try {
-      needsRestoring() ? restore() : std::this_thread::sleep_for(kStopCheckInterval);
+      if (needsRestoring())
+        restore();
+      else
+        std::this_thread::sleep_for(kStopCheckInterval);
     } catch (const TopicChanged&) {
     }
+    refresh(/*stopsAtOpenTransaction=*/false);
   }
 }
 
 void Store::watch() {
-  refresh(true);
+  refresh(/*stopsAtOpenTransaction=*/true);
   if (needsRestoring() || pausedUntil_) catchUp();
 }
 
@@ -343,7 +356,7 @@ void Store::confirmEnd() {
     try {
       const std::string probe;
       const std::int64_t end = send({&probe, 1}).first;  // only the real leader can acknowledge a record
-      endTransaction(false);
+      endTransaction(/*commits=*/false);
       readTo(end);
       requireSameTopic();
       return;
@@ -367,7 +380,10 @@ void Store::readTo(std::int64_t end) {
 
 /// Applies no record at or after `end`. Returns false if the position stands still for `limit`.
 bool Store::readUntilStall(std::int64_t end, Millis limit) try {
-  if (!consumer_) consumer_.emplace(config_).assign({partition_});
+  if (!consumer_) {
+    consumer_.emplace(config_);
+    consumer_->assign({partition_});
+  }
   consumer_->seek(partition_, position_);
   consumer_->resume({partition_});
   for (TimePoint progress = systemClock().now(), checked = progress; position_ < end;) {
@@ -423,13 +439,17 @@ void Store::dropConsumer() {
 void Store::dropProducer() {
   if (producer_) producer_->close(Millis(0));
   producer_.reset();
-  isInTransaction_ = isLastWriter_ = false;
+  isInTransaction_ = false;
+  isLastWriter_ = false;
 }
 
 /// Fences all other writers, and ends their transactions.
 void Store::takeOver() try {
   dropProducer();
-  const auto start = [this](DoneCallback done) { producer_.emplace(config_).initTransactionsAsync(std::move(done)); };
+  const auto start = [this](DoneCallback done) {
+    producer_.emplace(config_);
+    producer_->initTransactionsAsync(std::move(done));
+  };
   throwIfError(await(futureOf(start)));
 } catch (const KafkaException&) {
   dropProducer();
@@ -437,8 +457,8 @@ void Store::takeOver() try {
 }
 
 /// Sends records in a new transaction, which stays open.
-std::pair<std::int64_t, std::int64_t> Store::send(std::span<const std::string> records) {
-  std::pair<std::int64_t, std::int64_t> offsets;
+Store::SentOffsets Store::send(std::span<const std::string> records) {
+  SentOffsets offsets;
   retry([&] {
     if (!producer_) takeOver();
     offsets = sendOnce(records);
@@ -446,7 +466,7 @@ std::pair<std::int64_t, std::int64_t> Store::send(std::span<const std::string> r
   return offsets;
 }
 
-std::pair<std::int64_t, std::int64_t> Store::sendOnce(std::span<const std::string> records) {
+Store::SentOffsets Store::sendOnce(std::span<const std::string> records) {
   std::int64_t first = -1;
   const auto last = std::make_shared<std::atomic<std::int64_t>>(-1);
   try {
@@ -475,7 +495,10 @@ std::pair<std::int64_t, std::int64_t> Store::sendOnce(std::span<const std::strin
     abandonTransaction();
     throw;
   } catch (const KafkaException& failure) {
-    failure.error().abortable() && !isFenced(failure.error()) ? abandonTransaction() : dropProducer();
+    if (failure.error().abortable() && !isFenced(failure.error()))
+      abandonTransaction();
+    else
+      dropProducer();
     throw;
   } catch (...) {
     dropProducer();
@@ -488,7 +511,10 @@ std::pair<std::int64_t, std::int64_t> Store::sendOnce(std::span<const std::strin
 void Store::endTransaction(bool commits) try {
   isInTransaction_ = false;
   throwIfError(await(futureOf([&](const DoneCallback& done) {
-    commits ? producer_->commitTransactionAsync(done) : producer_->abortTransactionAsync(done);
+    if (commits)
+      producer_->commitTransactionAsync(done);
+    else
+      producer_->abortTransactionAsync(done);
   })));
 } catch (const KafkaException&) {
   dropProducer();  // the next read finds the outcome, or forces one
@@ -519,9 +545,10 @@ void Store::abandonTransaction() try {
 
 /// Commits the open transaction if no other writer's record has come before it, and otherwise aborts it. Then reads
 /// past it, and returns true if it was committed. `change` is its record, or null if it restores the topic.
-bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets, const std::string* change) {
+bool Store::commitUnlessOvertaken(SentOffsets offsets, const std::string* change) {
   const std::int64_t predecessor = lastRead_;
   const bool wasLastWriter = isLastWriter_;
+  KLAMM_CHECK(isInTransaction_);
   bool commits = false;
   try {
     readTo(offsets.first);
@@ -529,14 +556,16 @@ bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets,
     isLastWriter_ = true;  // until this producer is dropped
     commits = lastRead_ == predecessor;
     endTransaction(commits);
-    readTo(offsets.second + 1);
+    readTo(offsets.last + 1);
   } catch (const TopicChanged&) {
     if (isInTransaction_)
       abandonTransaction();
     else if (change == nullptr)
       isLastWriter_ = isLastWriter_ && wasLastWriter;
-    else  // another registry may have read it, so the last writer must know it too
-      isLastWriter_ = isLastWriter_ && commits && history_.read(*change);
+    else if (isLastWriter_ && commits)  // another registry may have read it, so the last writer must know it too
+      isLastWriter_ = history_.read(*change).has_value();
+    else
+      isLastWriter_ = false;
     rewind(0);
     throw;
   } catch (...) {
@@ -544,7 +573,7 @@ bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets,
     throw;
   }
   if (needsRestoring()) isLastWriter_ = false;
-  return lastRead_ == offsets.second;
+  return lastRead_ == offsets.last;
 }
 
 bool Store::append(const std::string& record) {
@@ -552,9 +581,11 @@ bool Store::append(const std::string& record) {
   const std::size_t place = history_.changeCount();
   const TimePoint began = systemClock().now();
   try {
-    for (int failures = 0; lastRead_ == predecessor; backOff(failures++, timeSince(began))) {
+    for (int failures = 0; lastRead_ == predecessor; ++failures) {
       checkTime();
-      if (commitUnlessOvertaken(send({&record, 1}), &record)) return history_.hasChangeAt(place, record);
+      const SentOffsets offsets = send({&record, 1});
+      if (commitUnlessOvertaken(offsets, &record)) return history_.hasChangeAt(place, record);
+      backOff(failures, timeSince(began));
     }
     if (pausedUntil_) catchUp();
     return false;

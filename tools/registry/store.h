@@ -66,6 +66,11 @@ class Store {
  private:
   /// Thrown inside the store if the topic may no longer be the one that was read. The next refresh() finds out.
   struct TopicChanged {};
+  /// The offsets of a transaction's first and last record.
+  struct SentOffsets {
+    std::int64_t first = 0;
+    std::int64_t last = 0;
+  };
 
   void create();
   [[nodiscard]] TopicDescription describe();
@@ -82,10 +87,9 @@ class Store {
   void readTo(std::int64_t end);
   [[nodiscard]] bool readUntilStall(std::int64_t end, Millis limit);
   void takeOver();
-  /// These return the offsets of the first and the last record.
-  [[nodiscard]] std::pair<std::int64_t, std::int64_t> send(std::span<const std::string> records);
-  [[nodiscard]] std::pair<std::int64_t, std::int64_t> sendOnce(std::span<const std::string> records);
-  bool commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets, const std::string* change = nullptr);
+  [[nodiscard]] SentOffsets send(std::span<const std::string> records);
+  [[nodiscard]] SentOffsets sendOnce(std::span<const std::string> records);
+  bool commitUnlessOvertaken(SentOffsets offsets, const std::string* change = nullptr);
   void endTransaction(bool commits);
   void abandonTransaction();
   void dropProducer();

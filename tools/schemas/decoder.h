@@ -27,7 +27,9 @@ struct RawField {
     const auto bytesOf = [](const auto& field) {
       return field ? std::optional(std::as_bytes(std::span(field->data(), field->size()))) : std::nullopt;
     };
-    RawField raw{bytesOf(role == SerializationRole::Key ? record.key : record.value), {}, record.topic, role};
+    RawField raw{.data = bytesOf(role == SerializationRole::Key ? record.key : record.value),
+                 .topic = record.topic,
+                 .role = role};
     for (const auto& [name, value] : record.headers)
       if (name == serdes::schemaHeaderName(role)) raw.header = bytesOf(value);
     return raw;

@@ -56,7 +56,10 @@ class JsonFormat final : public SingleTypeSchema {
       const char c = json[i];
       if (inString || (c != ' ' && c != '\n' && c != '\r' && c != '\t')) line += c;
       if (c == '"') inString = !inString;
-      if (c == '\\' && i + 1 < json.size()) line += json[++i];
+      if (c == '\\' && i + 1 < json.size()) {
+        ++i;
+        line += json[i];
+      }
       if (c == '\0') return invalidValue("invalid JSON: it has a zero byte");
       if (line.size() > maxBytes) return jsonTooLong(maxBytes);
     }

@@ -413,8 +413,12 @@ class JsonComparison : private SchemaFacts {
     Nodes names;
     Nodes schemas;
     countWork(1 + maps.size());
-    for (Node written : Shape{maps}.all(read.key))
-      (written->type == JsonType::Array ? names : schemas).push_back(written);
+    for (Node written : Shape{maps}.all(read.key)) {
+      if (written->type == JsonType::Array)
+        names.push_back(written);
+      else
+        schemas.push_back(written);
+    }
     if (read.type != JsonType::Array) {
       compare("/dependencies/" + read.key, &read, schemas);
       return;

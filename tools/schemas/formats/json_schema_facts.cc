@@ -56,8 +56,8 @@ Nodes SchemaFacts::constraintsOf(Node schema) {
 bool SchemaFacts::same(Node first, Node second) {
   std::set<std::pair<Node, Node>> seen;
   Pairs queue{{first, second}};
-  for (std::size_t next = 0; next < queue.size();) {
-    const auto [a, b] = queue[next++];
+  for (std::size_t next = 0; next < queue.size(); ++next) {  // the queue grows
+    const auto [a, b] = queue[next];
     if (same_.contains({a, b}) || !seen.emplace(a, b).second) continue;
     if (a->type != JsonType::Object || b->type != JsonType::Object) {
       if (a->type != b->type || canonicalText(*a) != canonicalText(*b)) return false;
@@ -129,7 +129,8 @@ unsigned SchemaFacts::typesOf(Node schema) {
   if (const auto found = types_.find(schema); found != types_.end()) return found->second;
   unsigned types = 0;
   for (const Shape& shape : narrow({Shape()}, schema)) types |= shape.types;
-  return types_[schema] = types;
+  types_[schema] = types;
+  return types;
 }
 
 }  // namespace klamm::formats

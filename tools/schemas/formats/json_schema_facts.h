@@ -49,7 +49,8 @@ class SchemaFacts {
     std::string what = "schemas this complex";
   };
   struct DepthGuard {
-    explicit DepthGuard(int& counter) : depth(++counter) {
+    explicit DepthGuard(int& counter) : depth(counter) {
+      ++depth;
       if (depth > kMaxComparisonDepth) throw Undecidable();
     }
     ~DepthGuard() { --depth; }

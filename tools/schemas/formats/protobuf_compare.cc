@@ -47,8 +47,8 @@ class ProtoComparison {
       else
         report(written->full_name(), "the reader lacks this message");
     }
-    for (std::size_t next = 0; next < queue_.size();) {
-      const auto [read, written] = queue_[next++];
+    for (std::size_t next = 0; next < queue_.size(); ++next) {  // the list grows
+      const auto [read, written] = queue_[next];
       compareMessages(*read, *written);
     }
     return std::move(problems_);
@@ -123,8 +123,8 @@ class ProtoComparison {
 
 std::vector<const pb::Descriptor*> messagesOf(const pb::FileDescriptor& file) {
   auto all = childrenOf(file, &pb::FileDescriptor::message_type, file.message_type_count());
-  for (std::size_t next = 0; next < all.size();) {
-    const pb::Descriptor& outer = *all[next++];
+  for (std::size_t next = 0; next < all.size(); ++next) {  // the list grows
+    const pb::Descriptor& outer = *all[next];
     for (int i = 0; i < outer.nested_type_count(); ++i)
       if (!outer.nested_type(i)->options().map_entry()) all.push_back(outer.nested_type(i));
   }

@@ -181,7 +181,8 @@ class ProtoEncoder {
   explicit ProtoEncoder(const pb::Descriptor& root) : root_(root) {}
 
   std::string message(const pb::Descriptor& type, const JsonTree& json) {
-    checkMessageDepth(++depth_);
+    ++depth_;
+    checkMessageDepth(depth_);
     std::string out;
     switch (jsonFormOf(type)) {
       case JsonForm::Text:

@@ -396,10 +396,13 @@ class ProtoLoader {
       const int count = reflection.FieldSize(part, field);
       const bool areMembers = field->name() == "field" || field->name() == "value";
       const int limit = areMembers ? kMaxMembers : kMaxOtherEntries;
-      (areMembers ? members : others) += count;
+      if (areMembers)
+        members += count;
+      else
+        others += count;
       if (count > limit)
         return invalidSchema(fmt::format("a declaration has more than {} of '{}'", limit, field->name()));
-      for (int i = count; i-- > 0;) {
+      for (int i = count - 1; i >= 0; --i) {
         if (field->message_type() == pb::UninterpretedOption::descriptor())
           KLAMM_TRY(prepareOption(part, *field, i));
         else

@@ -206,10 +206,12 @@ class ProtoPrinter {
       field(*member, scope);
     }
     // Clients that print a descriptor do not agree on the place of a oneof, so all come last.
-    std::vector<int> printed(type.oneof_decl_count());
+    std::vector<bool> isPrinted(type.oneof_decl_count());
     for (const Field* member : fields) {
       const pb::OneofDescriptor* choice = member->real_containing_oneof();
-      if (choice && printed[choice->index()]++ == 0) oneof(*choice, scope);
+      if (choice == nullptr || isPrinted[choice->index()]) continue;
+      isPrinted[choice->index()] = true;
+      oneof(*choice, scope);
     }
     for (const auto& range : proto.extension_range())
       line("extensions " + rangeText(range.start(), range.end() - 1, Field::kMaxNumber) +

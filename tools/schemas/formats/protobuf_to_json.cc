@@ -213,7 +213,8 @@ class ProtoDecoder {
   }
 
   void message(const pb::Descriptor& type, WireValues parts) {
-    checkMessageDepth(++depth_);
+    ++depth_;
+    checkMessageDepth(depth_);
     Members members = split(type, parts);
     if (jsonFormOf(type) != JsonForm::Object) requireKnown(type, members);
     switch (jsonFormOf(type)) {
