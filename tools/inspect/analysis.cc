@@ -203,9 +203,11 @@ Analysis::GroupProgress Analysis::trackProgress(GroupStatus& group, const Snapsh
         isSameTopic(snapshot.topic(consumed.partition.topic), previous_.topic(consumed.partition.topic)))
       committed = committedIn(*before, consumed.partition);
     addKnown(finished, offsetDistance(committed, consumed.committed));
-    if (consumed.isAssigned() && consumed.lag > 0 && !progress.rebalancing)
-      progress.stalled[consumed.partition] =
-          committed == consumed.committed ? known.stalled.try_emplace(consumed.partition, now).first->second : now;
+    if (consumed.isAssigned() && consumed.lag > 0 && !progress.rebalancing) {
+      const auto earlier = known.stalled.find(consumed.partition);
+      const bool isStillStalled = committed == consumed.committed && earlier != known.stalled.end();
+      progress.stalled[consumed.partition] = isStillStalled ? earlier->second : now;
+    }
   }
   group.rate = rateOf(progress.meter, finished, group.isShareGroup() ? Millis(0) : RateMeter::kUsualPause, now);
   return progress;
@@ -220,7 +222,8 @@ void Analysis::complete(Snapshot& snapshot, TimePoint now) {
   std::map<std::string, GroupProgress> progressByGroup;
   for (GroupStatus& group : snapshot.groups) {
     completeLag(group, snapshot);
-    const GroupProgress& progress = progressByGroup[group.id] = trackProgress(group, snapshot, now);
+    GroupProgress& progress = progressByGroup[group.id];
+    progress = trackProgress(group, snapshot, now);
     explainMembership(group, now - progress.rebalancing.value_or(now));
     explainPartitions(group, snapshot, previous_, progress.stalled, now);
   }

@@ -98,10 +98,10 @@ std::string metricsOf(const Snapshot& snapshot) {
   MetricsPage page;
   exportBrokers(page, snapshot);
   exportTopics(page, snapshot);
-  const ExportedGroups consumers = exportMembers(page, snapshot, false);
+  const ExportedGroups consumers = exportMembers(page, snapshot, /*ofShareGroups=*/false);
   exportOffsets(page, consumers, "current_offset", "The committed offset", &GroupPartition::committed);
   exportOffsets(page, consumers, "lag", "The high watermark minus the committed offset", &GroupPartition::lag);
-  const ExportedGroups shares = exportMembers(page, snapshot, true);
+  const ExportedGroups shares = exportMembers(page, snapshot, /*ofShareGroups=*/true);
   exportOffsets(page, shares, "start_offset", "The start offset", &GroupPartition::committed);
   exportOffsets(page, shares, "lag", "Records that are neither accepted nor archived", &GroupPartition::lag);
   return page.finish();

@@ -82,8 +82,11 @@ void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, 
   for (MemberDescription& member : group.members) {  // the leader of a classic group can assign anything
     TopicPartitions& assigned = member.assignment;
     assigned.erase(std::unique(assigned.begin(), assigned.end()), assigned.end());
-    std::erase_if(assigned,
-                  [&](const auto& name) { return !snapshot.partition(name) && ++unknown > kMaxUnknownPartitions; });
+    std::erase_if(assigned, [&](const auto& name) {
+      if (snapshot.partition(name) != nullptr) return false;
+      ++unknown;
+      return unknown > kMaxUnknownPartitions;
+    });
     assigned.shrink_to_fit();
   }
   std::map<TopicPartition, GroupPartition> partitions;
@@ -120,10 +123,12 @@ Error fillGroups(std::map<std::string, GroupStatus>& groups, const Results& resu
     const Error error = whenDone(entry.second, [&](const auto& description) {
       fillGroup(groups.at(id), description, results.second.values.at(id).get(), snapshot);
     });
-    if (error.code() == ErrorCode::GroupIdNotFound)
+    if (error.code() == ErrorCode::GroupIdNotFound) {
       groups.erase(id);
-    else if (error)
-      failGroup(groups.at(id), last = error);
+    } else if (error) {
+      last = error;
+      failGroup(groups.at(id), error);
+    }
   }
   return last;
 }
@@ -139,9 +144,9 @@ std::map<std::string, std::optional<TopicPartitions>> withAllPartitions(const st
 class Inspector::State {
  public:
   State(const Config& config, Millis timeout)
-      : admin_(quietAdmin(config, timeout, true)),
-        coordinatorAdmin_(quietAdmin(config, timeout, false)),
-        shareAdmin_(quietAdmin(config, timeout, false)),
+      : admin_(quietAdmin(config, timeout, /*warns=*/true)),
+        coordinatorAdmin_(quietAdmin(config, timeout, /*warns=*/false)),
+        shareAdmin_(quietAdmin(config, timeout, /*warns=*/false)),
         timeout_(timeout),
         nodes_(admin_, bootstrapAddresses(config), timeout) {}
 
@@ -394,7 +399,10 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
 
 void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups) {
   ByNode<std::string> work, shareWork;
-  for (const auto& [id, group] : groups) (group.isShareGroup() ? shareWork : work)[*group.coordinator].push_back(id);
+  for (const auto& [id, group] : groups) {
+    ByNode<std::string>& byCoordinator = group.isShareGroup() ? shareWork : work;
+    byCoordinator[*group.coordinator].push_back(id);
+  }
   const auto startShare = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
     return std::pair{shareAdmin_.describeShareGroups(ids, options),
                      shareAdmin_.listShareGroupOffsets(withAllPartitions(ids), options)};
@@ -420,13 +428,18 @@ void Inspector::State::readGroups(const Scope& scope) {
   std::vector<std::string> unlisted;
   for (const std::string& id : scope.groups ? *scope.groups : knownGroups_)
     if (!groups.contains(id)) unlisted.push_back(id);
+  const auto addFailedGroup = [&](const std::string& id, const Error& error) {
+    GroupStatus& group = groups[id];
+    group = {.id = id};
+    failGroup(group, error);
+  };
   if (listingError) {
-    for (const std::string& id : unlisted) failGroup(groups[id] = {.id = id}, listingError);
+    for (const std::string& id : unlisted) addFailedGroup(id, listingError);
   } else if (scope.groups) {  // brokers do not list a group that the user may not see
     const auto described = coordinatorAdmin_.describeConsumerGroups(unlisted, optionsFor(nodes_.source(), 0));
     for (const auto& [id, result] : described.values)
       if (const Error error = whenDone(result, [](const auto&) {}); error.code() == ErrorCode::GroupAuthorizationFailed)
-        failGroup(groups[id] = {.id = id}, error);
+        addFailedGroup(id, error);
   }
   if (!scope.groups) {
     warn("some groups", listingError);

@@ -132,10 +132,14 @@ bool NodeMonitor::chooseSource() {
 bool NodeMonitor::updateBrokers() {
   std::vector<Node> nodes =
       endpoints_.at(source_).cluster.nodes;  // before Kafka 4.0, there is no list of fenced brokers
-  report(source_,
-         whenDone(admin_.describeCluster({.timeout = timeout_, .includeFencedBrokers = true, .address = source_}),
-                  [&](ClusterDescription cluster) { nodes = std::move(cluster.nodes); }));
-  for (auto& [id, broker] : brokers_) broker.isActive = broker.isListed = false;
+  const Error error =
+      whenDone(admin_.describeCluster({.timeout = timeout_, .includeFencedBrokers = true, .address = source_}),
+               [&](ClusterDescription cluster) { nodes = std::move(cluster.nodes); });
+  report(source_, error);
+  for (auto& [id, broker] : brokers_) {
+    broker.isActive = false;
+    broker.isListed = false;
+  }
   bool hasNewAddresses = false;
   for (const Node& node : nodes) {
     const Broker broker{
@@ -261,7 +265,10 @@ void NodeMonitor::describe(Snapshot& snapshot) {
     const Endpoint& endpoint = endpoints_.at(broker.address);
     node.address = broker.address;
     node.rack = broker.rack;
-    node.state = !broker.isActive ? State::Down : endpoint.responds() ? State::Up : State::Unreachable;
+    if (broker.isActive)
+      node.state = endpoint.responds() ? State::Up : State::Unreachable;
+    else
+      node.state = State::Down;
     if (endpoint.error) node.error = causeAt(broker.address, endpoint.error);
     const bool isBootstrap = std::find(bootstrap_.begin(), bootstrap_.end(), broker.address) != bootstrap_.end();
     if (broker.isActive && !endpoint.respondedAt && !isBootstrap && client::suggestsWrongAddress(endpoint.error))

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace klamm::tools::inspect {
 namespace {
 
@@ -44,7 +46,8 @@ PageBuilder::PageBuilder(const Search& search, const RecordFilter& filter, const
     : search_(search), filter_(filter) {
   for (const auto& [partition, range] : ranges) {
     PartitionScan& scan = scans_[partition];
-    scan.first = scan.next = search.isBackward ? range.end : range.begin;
+    scan.first = search.isBackward ? range.end : range.begin;
+    scan.next = scan.first;
     scan.last = search.isBackward ? range.begin : range.end;
   }
 }
@@ -76,7 +79,9 @@ OffsetRanges PageBuilder::nextWindows() {
     if (scan.width == 0) scan.width = firstWidth;
     const std::int64_t width = std::min(scan.width, std::abs(scan.last - scan.next));
     const std::int64_t begin = search_.isBackward ? scan.next - width : scan.next;
-    ranges[partition] = windows_[partition].range = {begin, begin + width};
+    const OffsetRange range{.begin = begin, .end = begin + width};
+    windows_[partition].range = range;
+    ranges[partition] = range;
   }
   return ranges;
 }
@@ -101,7 +106,8 @@ bool PageBuilder::add(const RecordView& record) {
 /// Shrinks the window if it holds too much. It never loses its last offset, so the search always advances.
 void PageBuilder::hold(Window& window, const RecordView& record) {
   auto& matches = window.matches;
-  heldBytes_ += accountedBytes(matches.emplace_back(storedCopy(record)));
+  matches.push_back(storedCopy(record));
+  heldBytes_ += accountedBytes(matches.back());
   while (!matches.empty() && matches.front().offset + 1 < window.range.end &&
          (matches.size() > search_.maxRecords || heldBytes_ > search_.maxResultBytes)) {
     window.range.begin = matches.front().offset + 1;
@@ -114,9 +120,10 @@ void PageBuilder::hold(Window& window, const RecordView& record) {
 void PageBuilder::finishWindow(std::int32_t partition) {
   Window& window = windows_.at(partition);
   PartitionScan& scan = scans_.at(partition);
-  for (; !window.matches.empty(); window.matches.pop_back()) {
+  while (!window.matches.empty()) {
     heldBytes_ -= accountedBytes(window.matches.back());
     if (!scan.isCutOff) offer(std::move(window.matches.back()));
+    window.matches.pop_back();
   }
   if (!scan.isCutOff) scan.next = search_.isBackward ? window.range.begin : window.range.end;
   if (window.farTimestamp) scan.time = std::max(scan.time, directed(*window.farTimestamp));
@@ -125,6 +132,7 @@ void PageBuilder::finishWindow(std::int32_t partition) {
                static_cast<std::int64_t>(std::clamp<std::size_t>(growth, 1, kMaxGrowth));
   hasAdvanced_ = true;
   windows_.erase(partition);
+  KLAMM_CHECK(!windows_.empty() || heldBytes_ == 0);  // only unfinished windows hold records
 }
 
 void PageBuilder::offer(FoundRecord record) {

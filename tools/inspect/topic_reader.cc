@@ -36,7 +36,8 @@ std::vector<std::int32_t> leadersOf(ViewConsumer& consumer, const std::string& t
         leaders.push_back(info.leader ? info.leader->id : -1);
       break;
     } catch (const TimeoutException&) {
-      if ((timeout -= attempt) <= Millis(0)) throw;
+      timeout -= attempt;
+      if (timeout <= Millis(0)) throw;
     }
   }
   if (leaders.empty()) throwError({ErrorCode::UnknownTopicOrPartition, "topic '" + topic + "' does not exist"});
@@ -84,6 +85,10 @@ struct LeaderLookups {
   TopicPartitions partitions;
   OffsetLookup begin, highWatermark, lastStable, since, until;
 
+  void reset() {
+    for (OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since, &until}) *lookup = {};
+  }
+
   /// Starts the next lookups, waits briefly, and returns true when all have succeeded. The order matters while
   /// producers write: a later high watermark would suggest an open transaction, and a later end would skip records
   /// that the lookup by time has not seen.
@@ -98,7 +103,7 @@ struct LeaderLookups {
       if (!lookup->wait(Millis(5))) return false;
       if (!lookup->error()) continue;
       if (!lookup->error().retriable()) throwError(lookup->error());
-      begin = highWatermark = lastStable = since = until = {};
+      reset();
       return false;
     }
     if (search.isReadCommitted && !lastStable.isStarted()) {
@@ -106,15 +111,20 @@ struct LeaderLookups {
       return false;
     }
     const auto hasCursor = [&](const TopicPartition& name) { return search.from.contains(name.partition); };
-    const auto starts = [&](OffsetLookup& lookup, std::optional<std::int64_t> time) {
-      if (!time || lookup.isStarted()) return false;
+    const auto startByTime = [&](OffsetLookup& lookup, std::int64_t time) {
       ViewConsumer::Offsets times;
-      for (const TopicPartition& name : partitions) times[name] = std::max<std::int64_t>(*time, 0);
+      for (const TopicPartition& name : partitions) times[name] = std::max<std::int64_t>(time, 0);
       consumer.offsetsForTimesAsync(times, lookup.callback(partitions.size()), timeout);
-      return true;
     };
-    if (starts(until, search.until)) return false;
-    return std::all_of(partitions.begin(), partitions.end(), hasCursor) || !starts(since, search.since);
+    if (search.until && !until.isStarted()) {
+      startByTime(until, *search.until);
+      return false;
+    }
+    if (search.since && !since.isStarted() && !std::all_of(partitions.begin(), partitions.end(), hasCursor)) {
+      startByTime(since, *search.since);
+      return false;
+    }
+    return true;
   }
 
   void addTo(ReadPlan& plan, const Search& search) const {
@@ -125,9 +135,9 @@ struct LeaderLookups {
       const std::int64_t stable = std::max(first, lastStable.offsetOr(i, watermark));
       const std::int64_t end = std::clamp(until.offsetOr(i, stable), first, stable);
       const auto cursor = search.from.find(partition);
-      const std::int64_t start =
-          std::clamp(cursor != search.from.end() ? cursor->second : since.offsetOr(i, search.isBackward ? end : first),
-                     first, end);
+      const std::int64_t defaultStart = search.isBackward ? end : first;
+      const std::int64_t wantedStart = cursor != search.from.end() ? cursor->second : since.offsetOr(i, defaultStart);
+      const std::int64_t start = std::clamp(wantedStart, first, end);
       plan.ranges[partition] = search.isBackward ? OffsetRange{first, start} : OffsetRange{start, end};
       if (end == stable && end < watermark) plan.unstable[partition] = {end, watermark};
     }
@@ -174,7 +184,7 @@ class RangeReader {
     consumer_.assign(partitions);
     for (const auto& [partition, range] : open_) consumer_.seek({topic_, partition}, range.begin);
     consumer_.resume(partitions);
-    // Only time in poll() counts as silence. The callback may block on a pipe, and the process may be suspended.
+    // Only time in poll() counts as idle. The callback may block on a pipe, and the process may be suspended.
     for (Millis idleTime{0}; !open_.empty() && idleTime < timeouts.idleTime;) {
       if (ReadClock::now() >= timeouts.deadline) return false;
       const Millis wait = std::min(kCheckInterval, timeLeft(timeouts));
@@ -221,7 +231,8 @@ class RangeReader {
     for (const auto& [name, position] : positions) {
       const auto range = open_.find(name.partition);
       if (range == open_.end()) continue;
-      if (position.offset < std::exchange(range->second.begin, position.offset))
+      const std::int64_t previous = std::exchange(range->second.begin, position.offset);
+      if (position.offset < previous)
         plan_.failures[name.partition] = "the log was truncated or the topic was recreated";
       else if (position.offset >= range->second.end)
         onEnd_(name.partition);
@@ -284,7 +295,8 @@ std::vector<std::string> ReadPlan::transactionNotes() const {
 
 ViewConsumer& TopicReader::consumer(bool isReadCommitted) {
   auto& slot = consumers_[isReadCommitted ? 1 : 0];
-  return slot ? *slot : slot.emplace(readerConfig(config_, isReadCommitted));
+  if (!slot) slot.emplace(readerConfig(config_, isReadCommitted));
+  return *slot;
 }
 
 ReadPlan TopicReader::plan(const Search& search, const ReadTimeouts& timeouts) {
@@ -326,7 +338,8 @@ Page TopicReader::readPage(const Search& search, const RecordFilter& filter, Rea
   RangeReader reader(
       consumer(search.isReadCommitted), search.topic, plan,
       [&](const RecordView& record) {
-        return (!filter.isExpensive() || ReadClock::now() < timeouts.deadline) && builder.add(record);
+        if (filter.isExpensive() && ReadClock::now() >= timeouts.deadline) return false;
+        return builder.add(record);
       },
       [&](std::int32_t partition) { builder.finishWindow(partition); });
   for (OffsetRanges windows = builder.nextWindows(); !windows.empty(); windows = builder.nextWindows())
@@ -336,7 +349,12 @@ Page TopicReader::readPage(const Search& search, const RecordFilter& filter, Rea
   Page page = builder.takePage();
   if (!unvisited.empty())
     page.notes.push_back(fmt::format("The search reached its limit before it read {}.", partitionNames(unvisited)));
-  for (auto& [partition, range] : plan.ranges) (search.isBackward ? range.end : range.begin) = page.next.at(partition);
+  for (auto& [partition, range] : plan.ranges) {
+    if (search.isBackward)
+      range.end = page.next.at(partition);
+    else
+      range.begin = page.next.at(partition);
+  }
   for (const auto& [partition, reason] : plan.failures) plan.ranges.erase(partition);
   return page;
 }

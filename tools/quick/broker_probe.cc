@@ -41,7 +41,9 @@ Result<std::unique_ptr<client::Client>> startProbeClient(const Config& config, M
   checked.add(parsed);
   KLAMM_TRY(checked.status());
   client::ClientSettings settings = *std::move(parsed);
-  settings.requestTimeout = settings.connectionSetupTimeout = settings.connectionSetupTimeoutMax = timeout;
+  settings.requestTimeout = timeout;
+  settings.connectionSetupTimeout = timeout;
+  settings.connectionSetupTimeoutMax = timeout;
   settings.bootstrapResolveTimeout = {};
   return client::Client::start(std::move(settings));  // without a log, which would repeat the report
 }

@@ -89,8 +89,9 @@ class Doctor {
       auto& topics = request.topics.emplace();
       if (topic) topics.emplace_back().name = *topic;
       request.allowAutoTopicCreation = false;  // a version without this field cannot be encoded
-      request.includeClusterAuthorizedOperations = request.includeTopicAuthorizedOperations =
-          kIncludeClusterAuthorizedOperations.contains(version);
+      const bool canListOperations = kIncludeClusterAuthorizedOperations.contains(version);
+      request.includeClusterAuthorizedOperations = canListOperations;
+      request.includeTopicAuthorizedOperations = canListOperations;
       return request;
     };
     const auto response =
@@ -226,8 +227,10 @@ class Doctor {
       return;
     }
     const bool isDenied = topic.errorCode == ErrorCode::TopicAuthorizationFailed;
-    if (!isDenied && topic.errorCode != ErrorCode::None)
-      return addError(client::causeOf(client::errorAbout(topic.errorCode, resource)));
+    if (!isDenied && topic.errorCode != ErrorCode::None) {
+      addError(client::causeOf(client::errorAbout(topic.errorCode, resource)));
+      return;
+    }
     const std::int32_t operations = isDenied ? 0 : topic.topicAuthorizedOperations;
     addPermissions(resource, operationsText(operations));
     const bool mayUse =

@@ -28,8 +28,11 @@ void FullScreen::enter() {
   if (termios mode = {}; ::tcgetpgrp(0) == ::getpgrp() && ::tcgetattr(0, &mode) == 0) {
     saved_ = mode;
     mode.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
-    mode.c_cc[VMIN] = mode.c_cc[VTIME] = 0;
-    mode.c_cc[VSUSP] = mode.c_cc[VQUIT] = _POSIX_VDISABLE;  // read as keys, to restore the terminal first
+    mode.c_cc[VMIN] = 0;
+    mode.c_cc[VTIME] = 0;
+    // These two are read as keys, to restore the terminal first.
+    mode.c_cc[VSUSP] = _POSIX_VDISABLE;
+    mode.c_cc[VQUIT] = _POSIX_VDISABLE;
     ::tcsetattr(0, TCSANOW, &mode);
   }
   print("\x1b[?1049h\x1b[?25l\x1b[?7l");  // alternate screen, no cursor, no wrapping

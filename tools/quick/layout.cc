@@ -61,10 +61,16 @@ Sizes columnWidths(const Block& table, std::size_t limit) {
   return widths;
 }
 
+void removeHiddenColumns(Block& table) {
+  for (std::size_t at = table.columns.find('-'); at != std::string::npos; at = table.columns.find('-')) {
+    for (Row& row : table.rows) row.erase(row.begin() + static_cast<std::ptrdiff_t>(at));
+    table.columns.erase(at, 1);
+  }
+}
+
 Lines tableLines(Block& table, const Canvas& canvas) {
   if (table.rows.size() < 2) return {};
-  for (std::size_t at = 0; (at = table.columns.find('-')) != std::string::npos; table.columns.erase(at, 1))
-    for (Row& row : table.rows) row.erase(row.begin() + static_cast<std::ptrdiff_t>(at));
+  removeHiddenColumns(table);
   const Sizes widths = columnWidths(table, canvas.width);
   Lines lines;
   for (const Row& row : table.rows) {
@@ -75,7 +81,8 @@ Lines tableLines(Block& table, const Canvas& canvas) {
       const std::size_t padding =
           std::max(std::min(widths[i], kWidestPadding), displayWidth(text)) - displayWidth(text);
       const std::size_t before = table.columns[i] == 'r' ? padding : 0;
-      line.append(spaces + before, ' ') += painted(text, lines.empty() ? Style::Bold : row[i].style, canvas);
+      line.append(spaces + before, ' ');
+      line += painted(text, lines.empty() ? Style::Bold : row[i].style, canvas);
       spaces = padding - before + kColumnGap;
     }
     lines.push_back(std::move(line));
@@ -100,7 +107,8 @@ Lines textLines(const Block& text, const Canvas& canvas) {
           used = 0;
           spaces = kIndent;
         }
-        lines.back().append(spaces, ' ') += painted(word, cell.style, canvas);
+        lines.back().append(spaces, ' ');
+        lines.back() += painted(word, cell.style, canvas);
         used += spaces + displayWidth(word);
       }
     }

@@ -61,7 +61,8 @@ void LiveReader::checkPartitions() {
   if (std::ranges::none_of(infos, [this](const auto& info) { return info.leader && paused_.contains(info.partition); }))
     return;
   inspect::Search forward = search_;
-  if (std::exchange(forward.isBackward, false)) forward.since = startedAt_;
+  forward.isBackward = false;
+  if (search_.isBackward) forward.since = startedAt_;
   const inspect::ReadPlan plan = reader_.plan(forward, {2 * kPartitionCheckInterval});
   for (const auto& [partition, range] : plan.ranges) {
     if (paused_.erase(partition) == 0) continue;

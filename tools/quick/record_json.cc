@@ -116,7 +116,8 @@ std::size_t countTopKeys(std::string_view object) {
     if (c == '{' || c == '}') depth += c == '{' ? 1 : -1;
     if (c == ':' && depth == 1) ++keys;
     if (c != '"') continue;
-    while (object[++at] != '"') at += object[at] == '\\' ? 1 : 0;
+    ++at;
+    while (object[at] != '"') at += object[at] == '\\' ? 2 : 1;
   }
   return keys;
 }
@@ -134,7 +135,11 @@ void readJsonHeaders(const nlohmann::json& json, inspect::FoundRecord& record) {
 }  // namespace
 
 char* writeJsonField(std::string_view bytes, char* to) noexcept {
-  if (!isUtf8(bytes)) return putText("\"}", writeBase64(bytes, putText(R"({"base64":")", to)));
+  if (!isUtf8(bytes)) {
+    to = putText(R"({"base64":")", to);
+    to = writeBase64(bytes, to);
+    return putText("\"}", to);
+  }
   *to++ = '"';
   for (const char *at = bytes.data(), *end = at + bytes.size(); at != end;) {
     if (end - at >= 8) {
@@ -144,7 +149,8 @@ char* writeJsonField(std::string_view bytes, char* to) noexcept {
       to += plain;
       if (plain == 8) continue;
     }
-    to = putEscaped(*at++, to);
+    to = putEscaped(*at, to);
+    ++at;
   }
   return putText("\"", to);
 }

@@ -49,8 +49,10 @@ const schemas::DecodedField* decodedField([[maybe_unused]] const Record& record,
 /// Reads what follows a backslash. As in kcat, a number takes all of its digits, and a leading 0 makes it octal.
 char takeEscape(const char*& at) {
   const char letter = *at++;
-  if (letter != 'x' && (letter < '0' || letter > '9'))
-    return letter == 'n' ? '\n' : letter == 't' ? '\t' : letter == 'r' ? '\r' : letter;
+  if (letter == 'n') return '\n';
+  if (letter == 't') return '\t';
+  if (letter == 'r') return '\r';
+  if (letter != 'x' && (letter < '0' || letter > '9')) return letter;
   const char* const digits = letter == 'x' ? at : at - 1;
   char* end = nullptr;
   const auto code = std::strtoul(digits, &end, letter == 'x' ? 16 : 0);
@@ -70,12 +72,16 @@ RecordPrinter::RecordPrinter(std::string topic, RecordLayout layout)
     : topic_(std::move(topic)), layout_(std::move(layout)), pieces_(1) {
   for (const char* at = layout_.format.c_str(); *at != 0;) {
     const char next = *at++;
-    if (next != '%') {
-      pieces_.back().text += next == '\\' && *at != 0 && *at != '%' ? takeEscape(at) : next;
+    if (next == '\\' && *at != 0 && *at != '%') {
+      pieces_.back().text += takeEscape(at);
+    } else if (next != '%') {
+      pieces_.back().text += next;
     } else if (*at == '%') {
-      pieces_.back().text += *at++;
+      pieces_.back().text += '%';
+      ++at;
     } else if (*at != 0 && std::strchr("sSRkKThtpo", *at) != nullptr) {
-      pieces_.back().letter = *at++;
+      pieces_.back().letter = *at;
+      ++at;
       pieces_.emplace_back();
     } else {
       throw UsageError(fmt::format("--format: '%{:.1}' is not one of %s %S %R %k %K %T %h %t %p %o %%", at));
@@ -105,7 +111,12 @@ void RecordPrinter::appendNumber(std::int64_t number) {
   size_ += static_cast<std::size_t>(std::to_chars(to, to + kMaxLength, number).ptr - to);
 }
 
-void RecordPrinter::appendData(std::string_view data) { layout_.isTerminal ? append(printable(data)) : append(data); }
+void RecordPrinter::appendData(std::string_view data) {
+  if (layout_.isTerminal)
+    append(printable(data));
+  else
+    append(data);
+}
 
 void RecordPrinter::appendJson(Field field) {
   if (!field) {
@@ -125,9 +136,10 @@ inline void RecordPrinter::appendJson(Field field, std::string_view name, const 
     appendJson(field);
     return;
   }
-  for (std::size_t at = 0; (at = field->find('\x7f')) != field->npos; field->remove_prefix(at + 1)) {
+  for (std::size_t at = field->find('\x7f'); at != field->npos; at = field->find('\x7f')) {
     appendData(field->substr(0, at));
     append("\\u007f");  // the terminal's escape for it is not JSON
+    field->remove_prefix(at + 1);
   }
   appendData(*field);
   const schemas::KnownSchema& schema = *decoded->schema;
@@ -154,18 +166,23 @@ void RecordPrinter::addLetter(char letter, const Record& record) {
       appendData(Field(record.key).value_or(""));
       return;
     case 'S':
-      return appendNumber(lengthOf(record.value));
+      appendNumber(lengthOf(record.value));
+      return;
     case 'K':
-      return appendNumber(lengthOf(record.key));
+      appendNumber(lengthOf(record.key));
+      return;
     case 'T':
-      return appendNumber(record.timestamp);
+      appendNumber(record.timestamp);
+      return;
     case 't':
       appendData(topic_);
       return;
     case 'p':
-      return appendNumber(record.partition);
+      appendNumber(record.partition);
+      return;
     case 'o':
-      return appendNumber(record.offset);
+      appendNumber(record.offset);
+      return;
     case 'R':
       for (const int shift : {24, 16, 8, 0}) {
         const auto byte = static_cast<char>(lengthOf(record.value) >> shift);
@@ -235,8 +252,14 @@ void RecordPrinter::addColumns(const Record& record) {
 
 template <class Record>
 void RecordPrinter::addRecord(const Record& record) {
-  if (layout_.kind == RecordLayout::Kind::Json) return addJson(record);
-  if (layout_.kind == RecordLayout::Kind::Columns) return addColumns(record);
+  if (layout_.kind == RecordLayout::Kind::Json) {
+    addJson(record);
+    return;
+  }
+  if (layout_.kind == RecordLayout::Kind::Columns) {
+    addColumns(record);
+    return;
+  }
   for (const FormatPiece& piece : pieces_) {
     append(piece.text);
     if (piece.letter != 0) addLetter(piece.letter, record);

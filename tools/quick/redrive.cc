@@ -139,7 +139,9 @@ class Redriver {
   std::int32_t partitionCount(const std::string& topic) {
     if (const auto known = partitionCounts_.find(topic); known != partitionCounts_.end()) return known->second;
     try {
-      return partitionCounts_[topic] = static_cast<std::int32_t>(consumer_.partitionsFor(topic).size());
+      const auto partitions = static_cast<std::int32_t>(consumer_.partitionsFor(topic).size());
+      partitionCounts_[topic] = partitions;
+      return partitions;
     } catch (const InvalidTopicException&) {
       return 0;
     }
@@ -184,7 +186,8 @@ class Redriver {
         output_.write(describeDeadLetter(record));
         ++count_;
       } else {
-        deliveries_.push_back({record.partition, record.offset, producer_.send(restore(record))});
+        SendFuture result = producer_.send(restore(record));
+        deliveries_.push_back({.partition = record.partition, .offset = record.offset, .result = std::move(result)});
         // If the producer has refused the record, throw now. The next run would repeat any record sent after it.
         if (deliveries_.back().result.wait_for(Millis(0)) == std::future_status::ready) deliveries_.back().await();
       }

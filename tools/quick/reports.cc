@@ -24,7 +24,8 @@ Cell textCell(std::string_view text, Style style = Style::Plain) {
 }
 
 std::string withCommas(std::string digits, const ReportOptions& options) {
-  for (std::size_t at = digits.size(); options.groupsDigits && at > 3;) digits.insert(at -= 3, 1, ',');
+  if (!options.groupsDigits) return digits;
+  for (std::size_t end = digits.size(); end > 3; end -= 3) digits.insert(end - 3, 1, ',');
   return digits;
 }
 
@@ -55,7 +56,8 @@ Cell healthCell(Health health) {
 
 Cell stateCell(const GroupStatus& group) {
   if (group.state.empty()) return {"unknown", Style::Red};
-  return {group.state, group.isRebalancing() ? Style::Yellow : group.members.empty() ? Style::Plain : Style::Green};
+  if (group.isRebalancing()) return {group.state, Style::Yellow};
+  return {group.state, group.members.empty() ? Style::Plain : Style::Green};
 }
 
 std::string counted(std::size_t count, std::string_view noun) {
@@ -219,7 +221,8 @@ Block lagTable(const GroupStatus& group, const ReportOptions& options) {
                           numberCell(consumed->lag, options, Style::Yellow), textCell(""), textCell("")});
     for (std::size_t i = 0; i < consumed->members.size(); ++i) {
       const MemberDescription& member = group.members[consumed->members[i]];
-      Row& row = i == 0 ? table.rows.back() : table.rows.emplace_back(table.columns.size());
+      if (i > 0) table.rows.emplace_back(table.columns.size());
+      Row& row = table.rows.back();
       row[row.size() - 2] = textCell(inspect::memberName(member));
       row.back() = textCell(member.host.substr(member.host.starts_with('/') ? 1 : 0));
     }

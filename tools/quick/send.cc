@@ -108,7 +108,9 @@ class SendParser {
         key_(arguments.text("key")),
         separator_(arguments.text("key-separator")),
         partition_(arguments.int32("partition")),
-        encoded_{keyEncoding_.schema.has_value(), valueEncoding_.schema.has_value(), arguments.has("avro-json")},
+        encoded_{.key = keyEncoding_.schema.has_value(),
+                 .value = valueEncoding_.schema.has_value(),
+                 .isAvroJson = arguments.has("avro-json")},
         isJson_(arguments.has("json")),
         sendsNull_(arguments.has("null")),
         repartitions_(arguments.has("repartition")) {
@@ -195,11 +197,13 @@ class SendReport {
     const std::lock_guard lock(mutex_);
     ++sent_;
     WrittenOffsets& written = partitions_[record.partition];
-    if (written.records++ == 0) written.firstOffset = record.offset;
+    if (written.records == 0) written.firstOffset = record.offset;
+    ++written.records;
     written.lastOffset = record.offset;
   }
   void addFailure(std::uint64_t input, std::string_view reason) {
-    if (++failed_ <= kMaxShown) reportError(fmt::format("{} {}: {}", inputName_, input, reason));
+    const std::uint64_t failures = ++failed_;
+    if (failures <= kMaxShown) reportError(fmt::format("{} {}: {}", inputName_, input, reason));
     failure_.signal();
   }
   /// Returns a descriptor that is readable after a failure.
@@ -305,14 +309,19 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
       if (parser.skips(*input)) continue;
       const SendProducer::Record record = parser.parse(topic, *input);
       if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
-      if (record.partition >= partitions && partitionAdmin && record.partition < kMaxGrownPartitions)
-        partitionAdmin->createPartitions({{topic, {partitions = *record.partition + 1}}}).all.get();
+      if (record.partition >= partitions && partitionAdmin && record.partition < kMaxGrownPartitions) {
+        partitions = *record.partition + 1;
+        partitionAdmin->createPartitions({{topic, {partitions}}}).all.get();
+      }
       if (record.partition >= partitions)
         throw std::invalid_argument(
             fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
                         parser.keepsPartitions() ? "; add partitions, or use --repartition" : ""));
       producer.send(record, [&report, number](const RecordMetadata& sent, const Error& error) {
-        error ? report.addFailure(number, failureText(error)) : report.add(sent);
+        if (error)
+          report.addFailure(number, failureText(error));
+        else
+          report.add(sent);
       });
     } catch (const std::exception& error) {
       report.addFailure(number, stop.stopped() != 0 ? "interrupted before it was sent" : error.what());
@@ -356,7 +365,8 @@ int runSend(const Arguments& arguments) {
     producer.close(kTimeoutAfterSignal);
   });
   print(arguments.has("json") ? report.json(words.front()) : report.text(words.front()));
-  return stop.stopped() != 0 ? stop.exitCode() : report.hasFailed() ? 1 : 0;
+  if (stop.stopped() != 0) return stop.exitCode();
+  return report.hasFailed() ? 1 : 0;
 }
 
 }  // namespace

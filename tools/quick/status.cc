@@ -123,7 +123,10 @@ class SnapshotViewer {
     canvas.height =
         isLag_ ? Canvas::kUnlimited : std::max<std::size_t>(canvas.height, 24) - 1;  // a line for the prompt
     if (arguments_.has("all")) canvas = {.hasColor = canvas.hasColor};
-    arguments_.has("json") ? printJson(snapshot, isLag_) : printBlocks(report(snapshot, false), canvas);
+    if (arguments_.has("json"))
+      printJson(snapshot, isLag_);
+    else
+      printBlocks(report(snapshot, /*hasRates=*/false), canvas);
     return isLag_ && snapshot.lacksGroups ? 1 : 0;
   }
 
@@ -147,7 +150,7 @@ class SnapshotViewer {
         continue;
       }
       if (n == 0 && !count && FullScreen::isAvailable()) screen.emplace();
-      Blocks blocks = report(*snapshot, true);
+      Blocks blocks = report(*snapshot, /*hasRates=*/true);
       if (screen) {
         screen->show(std::move(blocks), fmt::format("Updated at {}. Press q to quit.", clockText(snapshot->takenAt)));
         continue;
@@ -195,7 +198,8 @@ class SnapshotViewer {
   [[nodiscard]] Blocks report(const inspect::Snapshot& snapshot, bool hasRates) const {
     if (const std::string problem = problemOf(snapshot); !problem.empty())
       return {{.rows = {Row{{"error:", Style::Red}, {problem}}, Row{Cell{"Still trying.", Style::Dim}}}}};
-    const ReportOptions options{hasRates, arguments_.has("all"), isTerminal(1)};
+    const ReportOptions options{
+        .hasRates = hasRates, .hasInternalTopics = arguments_.has("all"), .groupsDigits = isTerminal(1)};
     if (!isLag_) return clusterReport(snapshot, options);
     return scope_.groups ? lagReport(snapshot, options) : groupsReport(snapshot, options);
   }

@@ -72,7 +72,9 @@ std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_v
     if (*millis == 0 || *millis >= kYear1973) return millis;
     throw UsageError(fmt::format("--{}: give an age a unit, as in 10m, and give a Unix time in milliseconds", option));
   }
-  std::string time = text.size() == 10 ? text + "T00:00:00" : text.size() == 16 ? text + ":00" : text;
+  std::string time = text;
+  if (text.size() == 10) time += "T00:00:00";  // only a date
+  if (text.size() == 16) time += ":00";        // no seconds
   std::ranges::replace(time, ' ', 'T');
   if (const auto millis = parseDateTime(time)) return millis;
   throw UsageError(
@@ -227,15 +229,20 @@ class TopicTail {
   schemas::DecodedRecord decode(const Record& record) {
     schemas::DecodedRecord decoded = decoder_->decodeRecord(record);
     for (const auto* field : {&decoded.key, &decoded.value}) {
-      if (!field->warning.empty() && ambiguities_.size() < kMaxWarnings && ambiguities_.insert(field->warning).second)
-        notes_.push_back(fmt::format("warning: the {} at {}:{} is ambiguous: {}",
-                                     field == &decoded.key ? "key" : "value", record.partition, record.offset,
+      const bool isKey = field == &decoded.key;
+      const char* const role = isKey ? "key" : "value";
+      if (!field->warning.empty() && ambiguities_.size() < kMaxWarnings && !ambiguities_.contains(field->warning)) {
+        ambiguities_.insert(field->warning);
+        notes_.push_back(fmt::format("warning: the {} at {}:{} is ambiguous: {}", role, record.partition, record.offset,
                                      field->warning));
-      if (field->problem.empty() || ++warnings_ > kMaxWarnings) continue;
-      notes_.push_back(fmt::format(
-          "warning: the {} at {}:{} is not decoded: {}{}{}", field == &decoded.key ? "key" : "value", record.partition,
-          record.offset, field->problem, field == &decoded.key ? "; if keys have no schema, add --raw-keys" : "",
-          warnings_ == kMaxWarnings ? " (further such warnings are hidden)" : ""));
+      }
+      if (field->problem.empty() || warnings_ == kMaxWarnings) continue;
+      ++warnings_;
+      std::string note = fmt::format("warning: the {} at {}:{} is not decoded: {}", role, record.partition,
+                                     record.offset, field->problem);
+      if (isKey) note += "; if keys have no schema, add --raw-keys";
+      if (warnings_ == kMaxWarnings) note += " (further such warnings are hidden)";
+      notes_.push_back(std::move(note));
     }
     return decoded;
   }
@@ -254,7 +261,9 @@ class TopicTail {
       add(record);
       --remaining_;
     }
-    if (printer_.size() >= kFlushBytes || ++scanned_ % kFlushRecords == 0) flush();
+    const bool isFull = printer_.size() >= kFlushBytes;
+    if (!isFull) ++scanned_;
+    if (isFull || scanned_ % kFlushRecords == 0) flush();
     return wantsMore();
   }
 
@@ -281,7 +290,8 @@ class TopicTail {
 
   void follow(const inspect::Cursor& start, std::int32_t partitions, std::int64_t startedAt) {
     inspect::Search rest = search_;
-    if (std::exchange(rest.isBackward, false)) {
+    if (rest.isBackward) {
+      rest.isBackward = false;
       rest.from = start;
       rest.since = startedAt;
     }
@@ -290,15 +300,19 @@ class TopicTail {
       if (!search_.until) return take(record);
       if (record.timestamp >= *search_.until) ended.insert(record.partition);
       rest.from[record.partition] = record.offset + 1;
-      return ended.contains(record.partition) || take(record);
+      if (ended.contains(record.partition)) return true;
+      return take(record);
     };
-    for (LiveReader liveReader(streamConfig_, search_, start, partitions, startedAt);
-         !isOver(systemClock().wallMillis()); flush()) {
-      if (!wantsMore() || isOutputClosed()) return;
-      if (decoder_) decoder_->expectNewRecords();
-      liveReader.poll(takeUntil);
+    {
+      LiveReader liveReader(streamConfig_, search_, start, partitions, startedAt);
+      while (!isOver(systemClock().wallMillis())) {
+        if (!wantsMore() || isOutputClosed()) return;
+        if (decoder_) decoder_->expectNewRecords();
+        liveReader.poll(takeUntil);
+        flush();
+      }
     }
-    // The follower may still lag when the time has passed.
+    // The live reader may still lag when the time has passed.
     inspect::ReadPlan plan = streams_.plan(rest, {search_.timeout});
     if (decoder_) decoder_->expectNewRecords();
     stream(plan);
@@ -311,10 +325,8 @@ class TopicTail {
     inspect::Search search = search_;
     inspect::Page page;
     std::size_t found = 0;
-    while (found < search_.maxRecords &&
-           !std::all_of(
-               plan.ranges.begin(), plan.ranges.end(),
-               [](const auto& entry) { return entry.second.begin == entry.second.end; })) {
+    const auto isEmpty = [](const auto& entry) { return entry.second.begin == entry.second.end; };
+    while (found < search_.maxRecords && !std::ranges::all_of(plan.ranges, isEmpty)) {
       search.maxRecords = std::min(search_.maxRecords - found, kMaxSorted);
       page = pages_.readPage(search, filter_, plan, {search_.timeout});
       found += page.records.size();
@@ -328,10 +340,14 @@ class TopicTail {
       return;
     }
     for (const auto& record : page.records) printer_.widenColumnsFor(record, decoder_.get());
-    for (; !page.records.empty(); page.records.pop_back()) {
+    while (!page.records.empty()) {
       const inspect::FoundRecord& record = page.records.back();
-      decoder_ ? printer_.add(record, decode(record)) : add(record);
+      if (decoder_)
+        printer_.add(record, decode(record));
+      else
+        add(record);
       if (printer_.size() >= kFlushBytes) flush();
+      page.records.pop_back();
     }
   }
 

@@ -134,7 +134,8 @@ Json resultJson(const inspect::Page& page, PageDecoder decoder, bool isWhole) {
 
 Admin adminFor(const ConsoleOptions& options) {
   PropertyMap properties = options.client;
-  properties["default.api.timeout.ms"] = properties["request.timeout.ms"] = kWriteTimeoutMs;
+  properties["default.api.timeout.ms"] = kWriteTimeoutMs;
+  properties["request.timeout.ms"] = kWriteTimeoutMs;
   return Admin(quietConfig(std::move(properties), ClientKind::Admin));
 }
 
@@ -162,13 +163,17 @@ Json sendRecord(const ConsoleOptions& options, const Json& request) {
   const auto keyEncoding = encodingIn(request, "keySchema", "keyMessage");
   const auto valueEncoding = encodingIn(request, "valueSchema", "valueMessage");
   std::optional<schemas::Encoder> encoder;
-  if (keyEncoding.schema || valueEncoding.schema)
-    encoder.emplace(registryProperties(options), topic, keyEncoding, valueEncoding).encode(record);
+  if (keyEncoding.schema || valueEncoding.schema) {
+    encoder.emplace(registryProperties(options), topic, keyEncoding, valueEncoding);
+    encoder->encode(record);
+  }
   PropertyMap properties = options.client;
   properties.erase("transactional.id");
   properties["acks"] = "all";
   properties["linger.ms"] = "0";
-  properties["max.block.ms"] = properties["delivery.timeout.ms"] = properties["request.timeout.ms"] = kWriteTimeoutMs;
+  properties["max.block.ms"] = kWriteTimeoutMs;
+  properties["delivery.timeout.ms"] = kWriteTimeoutMs;
+  properties["request.timeout.ms"] = kWriteTimeoutMs;
   Producer<std::string_view, std::string_view> producer(quietConfig(std::move(properties), ClientKind::Producer));
   const RecordMetadata stored = producer.send(record).get();
   return {{"partition", stored.partition}, {"offset", exact(stored.offset)}};
@@ -185,7 +190,10 @@ Json createTopic(const ConsoleOptions& options, const Json& request) {
 Json deleteTopic(const ConsoleOptions& options, const Json& request) {
   const std::string id = maybeText(request, "id").value_or("");
   Admin admin = adminFor(options);
-  (id.empty() ? admin.deleteTopics({requiredText(request, "topic")}) : admin.deleteTopicsById({id})).all.get();
+  if (id.empty())
+    admin.deleteTopics({requiredText(request, "topic")}).all.get();
+  else
+    admin.deleteTopicsById({id}).all.get();
   return {};
 }
 
@@ -204,11 +212,16 @@ Json resetGroup(const ConsoleOptions& options, const Json& request) {
     wanted[partition] = to == "latest" ? OffsetSpec::latest() : OffsetSpec::earliest();
   OffsetMap commits;
   std::map<TopicPartition, std::int64_t> starts;
-  for (const auto& [partition, listed] : admin.listOffsets(std::move(wanted)).values)
-    commits[partition].offset = starts[partition] = listed.get().offset;
+  for (const auto& [partition, listed] : admin.listOffsets(std::move(wanted)).values) {
+    const std::int64_t offset = listed.get().offset;
+    starts[partition] = offset;
+    commits[partition].offset = offset;
+  }
   try {
-    (isShareGroup ? admin.alterShareGroupOffsets(group, starts) : admin.alterConsumerGroupOffsets(group, commits))
-        .all.get();
+    if (isShareGroup)
+      admin.alterShareGroupOffsets(group, starts).all.get();
+    else
+      admin.alterConsumerGroupOffsets(group, commits).all.get();
   } catch (const KafkaException& error) {
     if (error.error().code() != (isShareGroup ? ErrorCode::NonEmptyGroup : ErrorCode::UnknownMemberId)) throw;
     throw std::invalid_argument("the group has members: stop them first");
@@ -235,7 +248,8 @@ constexpr std::pair<std::string_view, Json (*)(const ConsoleOptions&, const Json
 Json parseRequest(const std::string& body) {
   // A parsed value takes much more memory than its text.
   return Json::parse(body, [count = std::size_t{0}](int, Json::parse_event_t, Json&) mutable {
-    if (++count > 5 * kMaxHeaders) throw std::invalid_argument("the request has too many values");
+    ++count;
+    if (count > 5 * kMaxHeaders) throw std::invalid_argument("the request has too many values");
     return true;
   });
 }
@@ -271,9 +285,13 @@ schemas::Decoder* Actions::decoder() {
 }
 
 std::string Actions::search(inspect::Search search, bool isWhole) {
-  const auto leave = [](std::atomic<int>* count) { --*count; };
-  const std::unique_ptr<std::atomic<int>, decltype(leave)> place(&searches_, leave);
-  if (++searches_ > kMaxSearches) throw std::runtime_error("too many searches are running: try again");
+  const int running = ++searches_;
+  struct DecrementOnExit {
+    std::atomic<int>& count;
+    ~DecrementOnExit() { --count; }
+  };
+  const DecrementOnExit decrement{searches_};
+  if (running > kMaxSearches) throw std::runtime_error("too many searches are running: try again");
   const MutexLock lock(mutex_);
   if (!searcher_) searcher_.emplace(quietConfig(options_.client, ClientKind::Consumer));
   search.decoder = decoder();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/process.h"
 
 namespace klamm::tools::ui {
@@ -73,8 +74,13 @@ std::optional<inspect::Scope> Collector::awaitNextSnapshot() {
   if (isStopped_) return std::nullopt;
   startedAt_ = systemClock().now();
   startedScope_ = subscriptions_.scope(startedAt_).value_or(inspect::Scope());
-  if (alwaysRuns_ || isScraped_) startedScope_.offsetsOf = startedScope_.groups = std::nullopt;
-  isUrgent_ = isScraped_ = false;
+  if (alwaysRuns_ || isScraped_) {
+    startedScope_.offsetsOf = std::nullopt;
+    startedScope_.groups = std::nullopt;
+  }
+  isUrgent_ = false;
+  isScraped_ = false;
+  KLAMM_CHECK(finished_ == started_);  // scrape() relies on one snapshot at a time
   ++started_;
   return startedScope_;
 }
@@ -101,8 +107,12 @@ void Collector::run() {
     const auto snapshot = std::make_shared<const inspect::Snapshot>(takeOrFail(*scope));
     record(last.get(), *snapshot);
     const MutexLock lock(mutex_);
-    if (snapshot->error.empty()) view_ = {last = snapshot, *scope};
+    if (snapshot->error.empty()) {
+      last = snapshot;
+      view_ = {.snapshot = snapshot, .scope = *scope};
+    }
     view_.error = snapshot->error;
+    KLAMM_CHECK(view_.snapshot != nullptr || !view_.error.empty());
     finished_ = started_;
     wasIdle_ = false;
     changed_.notifyAll();

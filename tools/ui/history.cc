@@ -68,7 +68,7 @@ void History::add(std::int64_t time, const Measurements& measurements) {
   }
   const auto sample = static_cast<std::uint32_t>(firstSample_ + times_.size());
   times_.push_back(time);
-  for (const auto& measurement : measurements) changes_[measurement.first];
+  for (const auto& measurement : measurements) changes_.try_emplace(measurement.first);
   for (auto& [series, changes] : changes_) {
     const auto found = measurements.find(series);
     const float value = found == measurements.end() ? kNoValue : static_cast<float>(found->second);

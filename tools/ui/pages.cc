@@ -57,9 +57,11 @@ Json eventsJson(const Timeline& timeline, const std::string& topic) {
   for (const auto& event : timeline.events()) {
     std::vector<std::string> names;
     std::size_t count = 0;
-    for (const TopicPartition& partition : event->partitions)
-      if ((topic.empty() || partition.topic == topic) && count++ < kNamesPerEvent)
-        names.push_back(partition.toString());
+    for (const TopicPartition& partition : event->partitions) {
+      if (!topic.empty() && partition.topic != topic) continue;
+      if (count < kNamesPerEvent) names.push_back(partition.toString());
+      ++count;
+    }
     if (count == 0 && !event->partitions.empty()) continue;
     events.push_back({{"time", event->time},
                       {"after", event->after},

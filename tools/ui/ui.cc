@@ -63,6 +63,11 @@ ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   return options;
 }
 
+std::string_view consoleKind(const ui::ConsoleOptions& options) {
+  if (options.isMetricsOnly) return "metrics page";
+  return options.allowsWrites ? "console" : "read-only console";
+}
+
 int runUi(const Arguments& arguments) {
   const ui::ConsoleOptions options = consoleOptions(arguments);
   const StopSignal stop;
@@ -73,10 +78,7 @@ int runUi(const Arguments& arguments) {
   if (arguments.has("json"))
     print(ui::textOf({{"url", console.url()}, {"token", console.token()}, {"link", console.link()}}) + "\n");
   else if (isTerminal(1))
-    print(fmt::format("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n",
-                      options.isMetricsOnly  ? "metrics page"
-                      : options.allowsWrites ? "console"
-                                             : "read-only console",
+    print(fmt::format("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n", consoleKind(options),
                       options.client.at("bootstrap.servers"), console.link()));
   else
     print(console.link() + "\n");

@@ -14,7 +14,8 @@ class SnapshotAnalysis : public testing::Test {
   std::string after(int seconds) {
     result = {.topics = {{.name = "t", .id = topicId, .partitions = {partition}, .minIsr = 2}}, .groups = {group}};
     result.groups[0].partitions = {read};
-    analysis.complete(result, now += std::chrono::seconds(seconds));
+    now += std::chrono::seconds(seconds);
+    analysis.complete(result, now);
     std::string text;
     for (const Finding& finding : result.groups[0].findings) text += finding.kind + ": " + finding.text;
     return text;

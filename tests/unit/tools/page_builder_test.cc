@@ -70,8 +70,10 @@ TEST(PageBuilder, PagesHaveNoGapsOrDuplicatesWhateverTheLimits) {
 TEST(PageBuilder, ReadsLittleOfEachOfManyPartitions) {
   std::vector<RecordView> log;
   OffsetRanges ranges;
-  for (int n = 0; n < 30'000; ++n)
-    log.push_back({.partition = n % 3000, .offset = ranges[n % 3000].end++, .timestamp = n});
+  for (int n = 0; n < 30'000; ++n) {
+    const std::int64_t offset = ranges[n % 3000].end++;
+    log.push_back({.partition = n % 3000, .offset = offset, .timestamp = n});
+  }
   const Page page = pageOf(log, {}, ranges);
   ASSERT_EQ(page.records.size(), 50U);
   EXPECT_EQ(page.records.back().timestamp, 29'950);
@@ -82,8 +84,10 @@ TEST(PageBuilder, FindsTheNewestOfHugeRecordsWithinItsScanLimit) {
   const std::string huge(1'000'000, 'x');
   std::vector<RecordView> log;
   OffsetRanges ranges;
-  for (int n = 0; n < 400; ++n)
-    log.push_back({.partition = n % 40, .offset = ranges[n % 40].end++, .timestamp = n, .value = huge});
+  for (int n = 0; n < 400; ++n) {
+    const std::int64_t offset = ranges[n % 40].end++;
+    log.push_back({.partition = n % 40, .offset = offset, .timestamp = n, .value = huge});
+  }
   const Page page = pageOf(log, {}, ranges);
   ASSERT_EQ(page.records.size(), 4U);
   EXPECT_EQ(page.records.back().timestamp, 396);

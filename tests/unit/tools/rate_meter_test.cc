@@ -19,7 +19,10 @@ TEST(RateMeter, ForgetsThePauseOfAFlowThatResumes) {
 }
 
 TEST(RateMeter, CountsABurstThatEndsJustAfterASample) {
-  const auto burst = [](int second) { return second == 10 ? 599'990 : second == 11 ? 10 : 0; };
+  const auto burst = [](int second) {
+    if (second == 10) return 599'990;
+    return second == 11 ? 10 : 0;
+  };
   EXPECT_DOUBLE_EQ(rateAtSecond(11, burst), 100'000);
 }
 

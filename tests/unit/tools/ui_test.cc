@@ -1,4 +1,4 @@
-// The web console's timeline, chart history and demand.
+// The web console's timeline, chart history and page subscriptions.
 
 #include <gmock/gmock.h>
 
