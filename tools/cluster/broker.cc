@@ -56,9 +56,9 @@ constexpr auto kServerStartOptions = [] {
     words.push_back(const_cast<char*>(word.c_str()));  // execv does not modify them
   words.push_back(nullptr);
   ::execv(program.c_str(), words.data());
-  const std::string why =
+  const std::string reason =
       errno == ENOENT ? "it was not found; install the Debian package klamm-broker" : std::strerror(errno);
-  throw std::runtime_error("cannot start " + program + ": " + why);
+  throw std::runtime_error("cannot start " + program + ": " + reason);
 }
 
 std::string processRolesOf(const config::BrokerConfig& node) {

@@ -11,11 +11,11 @@ namespace klamm::tools {
 Config withWarnings(Config config, LogSink warn) {
   const auto level = client::requestedLogLevel();
   if (!level) return std::move(config).setLogger(std::move(warn), LogLevel::Warn);
-  auto sink = [warn = std::move(warn), least = *level](LogLevel of, std::string_view line) {
-    if (warn && of >= LogLevel::Warn)
-      warn(of, line);
-    else if (of >= least)
-      client::writeToStderr(of, line);
+  auto sink = [warn = std::move(warn), least = *level](LogLevel lineLevel, std::string_view line) {
+    if (warn && lineLevel >= LogLevel::Warn)
+      warn(lineLevel, line);
+    else if (lineLevel >= least)
+      client::writeToStderr(lineLevel, line);
   };
   return std::move(config).setLogger(std::move(sink), std::min(*level, LogLevel::Warn));
 }

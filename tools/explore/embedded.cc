@@ -53,13 +53,14 @@ class EmbeddedRun {
  private:
   [[nodiscard]] Failure call(std::string_view name, const Step& step, Millis timeout) {
     if (!step) return {};
-    const Failure hang{.what = hangOf(name, timeout), .isFinal = true};
+    const Failure hang{.description = hangOf(name, timeout), .isFinal = true};
     std::stop_source stop;
     std::promise<void> done;
     const std::future<void> ended = done.get_future();
     Thread watchdog = startThread([&] {
       if (ended.wait_for(timeout) == std::future_status::ready) return;
-      showProgress(options_, fmt::format("{}: {}; waiting for it to obey TestRun::stop", fault_.text(), hang.what));
+      showProgress(options_,
+                   fmt::format("{}: {}; waiting for it to obey TestRun::stop", fault_.text(), hang.description));
       stop.request_stop();
     });
     Failure failure{fmt::format("the {} threw an exception", name)};

@@ -13,7 +13,7 @@ constexpr int kMaxRepeat = 1000;
 
 [[nodiscard]] bool isSameFailure(const Finding& finding, Fault fault, const Outcome& outcome) {
   fault.ordinal = finding.fault.ordinal;
-  return finding.failure.what == outcome.failure.what && finding.isReached == outcome.isReached &&
+  return finding.failure.description == outcome.failure.description && finding.isReached == outcome.isReached &&
          (!outcome.isReached || fault.text() == finding.fault.text());
 }
 
@@ -82,7 +82,7 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
 void Explorer::addBaseline(const Fault& fault, const Outcome& outcome) {
   if (report_.error) return;
   if (outcome.failure) {
-    report_.error = {"even without a fault, " + outcome.failure.what, outcome.failure.output};
+    report_.error = {"even without a fault, " + outcome.failure.description, outcome.failure.output};
     report_.baseline.emplace(Fault(), outcome);
     report_.baseline->replay = replayCommand({});
     if (!baselines_.empty()) report_.notes.insert("The first run passed. Does the test keep state between runs?");

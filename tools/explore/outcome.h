@@ -12,11 +12,11 @@ namespace klamm::explore {
 
 /// Why a step of a run has failed. It is empty after a success.
 struct Failure {
-  std::string what = {};    ///< a clause, such as "the check exited with code 1"
-  std::string output = {};  ///< what the step has printed or thrown
-  bool isFinal = false;     ///< true for a hang, which no supervisor would notice
+  std::string description = {};  ///< a clause, such as "the check exited with code 1"
+  std::string output = {};       ///< what the step has printed or thrown
+  bool isFinal = false;          ///< true for a hang, which no supervisor would notice
 
-  explicit operator bool() const { return !what.empty(); }
+  explicit operator bool() const { return !description.empty(); }
 };
 
 /// Why the explorer has stopped a service.

@@ -217,15 +217,15 @@ constexpr FaultWording kWordings[] = {
 }
 
 [[nodiscard]] std::string summaryOf(const Fault& fault, const Outcome& outcome) {
-  if (fault.kind == FaultKind::None) return fmt::format("Without a fault, {}.", outcome.failure.what);
-  if (!outcome.isReached) return fmt::format("The fault was not reached, but {}.", outcome.failure.what);
+  if (fault.kind == FaultKind::None) return fmt::format("Without a fault, {}.", outcome.failure.description);
+  if (!outcome.isReached) return fmt::format("The fault was not reached, but {}.", outcome.failure.description);
   const RecordedRequest hit = fault.firstHitIn(outcome.history).value_or(RecordedRequest());
   std::string request = ordinalText(fault.ordinal) + " " + fault.api;
   if (!subjectOf(hit).empty()) request += " (" + subjectOf(hit) + ")";
   std::string summary =
       fmt::format(fmt::runtime(wordingOf(fault).clause), request, fault.api == "Produce" ? "stored" : "applied",
                   hit.node, rejectionOf(fault.api), secondsText(outcome.faultDuration));
-  summary += fmt::format(", and {}.", outcome.failure.what);
+  summary += fmt::format(", and {}.", outcome.failure.description);
   if (const RecordedRequest* eviction = evictionIn(fault, outcome))
     summary += fmt::format(" During the fault, the program was evicted from group {}{}.", plainLine(eviction->group),
                            isLeave(*eviction) ? " or left it" : "");
@@ -336,9 +336,10 @@ using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
 [[nodiscard]] std::string jsonOf(const Finding& finding) {
   return fmt::format(R"({{"fault":{},"summary":{},"failure":{},"output":{},"timeline":{},"hint":{},"replay":{},)"
                      R"("failures":{},"attempts":{},"similar":{}}})",
-                     jsonString(finding.fault.text()), jsonString(finding.summary), jsonString(finding.failure.what),
-                     jsonString(finding.failure.output), jsonList(finding.timeline), jsonString(finding.hint),
-                     jsonString(finding.replay), finding.failures, finding.attempts, jsonList(finding.similar));
+                     jsonString(finding.fault.text()), jsonString(finding.summary),
+                     jsonString(finding.failure.description), jsonString(finding.failure.output),
+                     jsonList(finding.timeline), jsonString(finding.hint), jsonString(finding.replay), finding.failures,
+                     finding.attempts, jsonList(finding.similar));
 }
 
 }  // namespace
@@ -346,7 +347,7 @@ using TimelineEntry = std::variant<const RecordedRequest*, const Event*>;
 Finding::Finding(const Fault& cause, const Outcome& outcome)
     : fault(cause),
       isReached(outcome.isReached),
-      failure{outcome.failure.what, excerptOf(outcome.failure.output)},
+      failure{outcome.failure.description, excerptOf(outcome.failure.output)},
       summary(summaryOf(cause, outcome)),
       timeline(timelineOf(cause, outcome)),
       hint(hintOf(cause, outcome)) {
@@ -358,8 +359,8 @@ std::string Report::text() const {
   for (std::size_t i = 0; i < findings.size(); ++i)
     text += fmt::format("{}. {}\n{}\n", i + 1, findings[i].summary, detailsOf(findings[i]));
   if (error)
-    text += fmt::format("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete", error.what,
-                        baseline ? detailsOf(*baseline) : quotedOutput(excerptOf(error.output)));
+    text += fmt::format("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete",
+                        error.description, baseline ? detailsOf(*baseline) : quotedOutput(excerptOf(error.output)));
   if (!unreached.empty()) text += "Not reached, so neither passed nor failed (the number of requests can vary):\n";
   for (const std::string& fault : unreached) text += "   " + fault + "\n";
   if (exitCode() == 0 && !untried.empty()) text += fmt::format("Not tried:\n   {}\n", fmt::join(untried, "\n   "));
@@ -377,7 +378,7 @@ std::string Report::json() const {
                      R"("notes":{},"error":{}}})",
                      kResults[exitCode()], runs, failed, fmt::join(items, ","), jsonList(unreached), jsonList(untried),
                      jsonList(notes),
-                     error ? jsonString(trimmed(error.what + "\n" + excerptOf(error.output))) : "null");
+                     error ? jsonString(trimmed(error.description + "\n" + excerptOf(error.output))) : "null");
 }
 
 std::string secondsText(Millis time) {

@@ -91,7 +91,7 @@ std::string hangOf(std::string_view step, Millis timeout) {
   return fmt::format("the {} was still running after {:g} s", step, std::chrono::duration<double>(timeout).count());
 }
 
-void Trial::guarded(const std::function<void()>& commands) {
+void Trial::runGuarded(const std::function<void()>& commands) {
   try {
     if (!outcome_.error) commands();
   } catch (const std::exception& error) {
@@ -100,7 +100,7 @@ void Trial::guarded(const std::function<void()>& commands) {
 }
 
 void Trial::open(bool ownsMembers) {
-  guarded([&] {
+  runGuarded([&] {
     const Requests earlier = readJournal(latest_);
     if (!earlier.empty()) latest_ = earlier.back().number;
     opened_ = latest_;
@@ -114,7 +114,7 @@ void Trial::open(bool ownsMembers) {
   stoppedAt_.reset();
   isCrashDue_ = false;
   isOpen_ = true;
-  watcher_ = startThread([this] { guarded([this] { watch(); }); });
+  watcher_ = startThread([this] { runGuarded([this] { watch(); }); });
 }
 
 void Trial::arm() {
@@ -156,7 +156,7 @@ void Trial::stopWatching() {
 void Trial::close() {
   if (!isOpen_) return;
   stopWatching();
-  guarded([this] {
+  runGuarded([this] {
     if (isArmed_ && holds(fault_)) injectIfHeld({});  // a program can end without waiting for its last response
     if (isCrashDue_ || (isArmed_ && fault_.isLong()))
       cluster_.dropHeld(fault_.api);
@@ -291,7 +291,7 @@ void Trial::abortLeftTransactions() {
 std::string Trial::reasonToRestart(const Failure& failure, int restarts) const {
   if (isCrashDue_) return "the program is killed";
   if (!outcome_.isReached || restarts >= kMaxRestarts) return {};
-  if (failure) return failure.what;
+  if (failure) return failure.description;
   return fault_.waitsLonger && wasHitWhileStopping() ? "the program has met the fault while it was stopping" : "";
 }
 
@@ -319,12 +319,12 @@ Failure Trial::supervise(Separation separation, Millis timeout, const std::funct
     const std::string reason = reasonToRestart(failure, restarts);
     const bool needsRestart = !reason.empty();
     if (needsRestart) addEvent(reason + ", and starts again");
-    guarded([&] {
+    runGuarded([&] {
       expireMembers();
       if (!needsRestart && transactions_.mayBeOpen()) abortLeftTransactions();
       if (transactions_.usesTransactions()) cluster_.advance(Millis(0));  // waits for the markers, for the check
     });
-    if (failure && restarts == kMaxRestarts) failure.what += fmt::format(" even after {} restarts", restarts);
+    if (failure && restarts == kMaxRestarts) failure.description += fmt::format(" even after {} restarts", restarts);
     outcome_.wasHitWhileStopping |= !needsRestart && wasHitWhileStopping();
     if (!needsRestart || outcome_.error) return failure;
     transactions_.leaveAt(systemClock().wallMillis());

@@ -73,7 +73,7 @@ class Trial {
   [[nodiscard]] Outcome outcome(Failure failure);
 
  private:
-  void guarded(const std::function<void()>& commands);
+  void runGuarded(const std::function<void()>& commands);
   void arm();
   void watch();
   void stopWatching();

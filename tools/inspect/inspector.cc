@@ -352,8 +352,8 @@ void Inspector::State::readConfigs(const Scope& scope) {
 /// Finds the groups with their coordinators. Returns why some may be missing.
 Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, GroupStatus>& groups) {
   Error listingError;
-  const auto missing = [&](std::string why) {
-    listingError = Error(ErrorCode::CoordinatorNotAvailable, std::move(why));
+  const auto missing = [&](std::string reason) {
+    listingError = Error(ErrorCode::CoordinatorNotAvailable, std::move(reason));
   };
   if (const TopicStatus* offsets = snapshot_.topic("__consumer_offsets"))
     for (const PartitionStatus& partition : offsets->partitions)

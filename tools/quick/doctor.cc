@@ -176,10 +176,10 @@ class Doctor {
 
   void reportProbe(Probe& probe) {
     const std::string address = probe.address.toString();
-    if (const std::string why = probe.error ? explain(probe) : wrongBroker(probe); !why.empty()) {
+    if (const std::string reason = probe.error ? explain(probe) : wrongBroker(probe); !reason.empty()) {
       if (!probe.error) probe.reached = ProbeStep::Node;
       const char* step = kStepNames[static_cast<std::size_t>(probe.reached)];
-      addError(fmt::format("{} step of {} ({}): {}", step, address, roleOf(probe), why));
+      addError(fmt::format("{} step of {} ({}): {}", step, address, roleOf(probe), reason));
     } else if (probe.expiry && *probe.expiry < systemClock().wallMillis() + kDaysToRenew * kMillisPerDay) {
       addWarning(
           fmt::format("the certificate of {} ({}) expires on {}", address, roleOf(probe), expiryDate(*probe.expiry)));

@@ -283,9 +283,9 @@ void Store::restore() {
 /// Reads the topic to its current end. Creates it if it is missing, and starts over if it was replaced or truncated.
 void Store::refresh(bool stopsAtOpenTransaction) {
   KLAMM_CHECK(producer_ || (!isInTransaction_ && !isLastWriter_));  // both end with the producer
-  const auto offsetOf = [this](OffsetSpec which, bool readCommitted) {
+  const auto offsetOf = [this](OffsetSpec spec, bool readCommitted) {
     const ListOffsetsOptions options{.timeout = timeLeft(), .readCommitted = readCommitted};
-    return awaitWhileSameTopic(admin_.listOffsets({{partition_, which}}, options).values.at(partition_)).offset;
+    return awaitWhileSameTopic(admin_.listOffsets({{partition_, spec}}, options).values.at(partition_)).offset;
   };
   const TimePoint began = systemClock().now();
   retry([&] {

@@ -78,7 +78,7 @@ int DeliveryQueue::readyDescriptor() {
 }
 
 void DeliveryQueue::updateReady() noexcept {
-  if (ready_) ready_->readyAt(isEmpty() ? ReadySignal::kNever : ReadySignal::kNow);
+  if (ready_) ready_->setReadyAt(isEmpty() ? ReadySignal::kNever : ReadySignal::kNow);
 }
 
 void DeliveryQueue::close() noexcept {

@@ -44,7 +44,7 @@ void c::Completion::operator()(const Error& error) const noexcept {
     }
   }
   const MutexLock lock(queue_->mutex);
-  if (queue_->results.empty()) queue_->ready.readyAt(ReadySignal::kNow);
+  if (queue_->results.empty()) queue_->ready.setReadyAt(ReadySignal::kNow);
   queue_->results.splice(queue_->results.end(), *result_);
 }
 
@@ -78,7 +78,7 @@ size_t klamm_queue_run(klamm_queue_t* queue) {
   {
     const MutexLock lock(shared->mutex);
     results.swap(shared->results);
-    shared->ready.readyAt(ReadySignal::kNever);
+    shared->ready.setReadyAt(ReadySignal::kNever);
   }
   std::size_t count = 0;
   for (c::Completion::Result& result : results) {

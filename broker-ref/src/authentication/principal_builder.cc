@@ -217,9 +217,9 @@ Result<std::string> PrincipalBuilder::nameOfSubject(std::string_view subject) co
 
 Result<std::string> PrincipalBuilder::nameOfPrincipal(std::string_view principal, std::string_view defaultRealm) const {
   static const RE2 kSyntax("([^/@]*)(?:/([^/@]*))?@([^/@]*)");
-  const auto refuse = [&](std::string_view why) {
+  const auto refuse = [&](std::string_view reason) {
     return fail(ErrorCode::SaslAuthenticationFailed,
-                fmt::format("sasl.kerberos.principal.to.local.rules has {} for {}", why, principal));
+                fmt::format("sasl.kerberos.principal.to.local.rules has {} for {}", reason, principal));
   };
   std::vector<re2::StringPiece> parts(3);  // realm, name, host
   if (!RE2::FullMatch(pieceOf(principal), kSyntax, &parts[1], &parts[2], &parts[0])) return refuse("no rule");

@@ -42,7 +42,7 @@ constexpr int kRepeats = 10;
 }
 
 [[nodiscard]] Status checkAcl(const image::Acl& acl, const image::ClusterImage& image) {
-  const auto invalid = [](std::string why) { return fail(ErrorCode::InvalidRequest, std::move(why)); };
+  const auto invalid = [](std::string reason) { return fail(ErrorCode::InvalidRequest, std::move(reason)); };
   if (acl.type == ResourceType::Cluster && acl.name != image::kClusterName)
     return invalid(fmt::format("The only valid name for the CLUSTER resource is {}", image::kClusterName));
   if (acl.name.empty()) return invalid("Invalid empty resource name");

@@ -33,10 +33,10 @@ void BrokerSessions::renew(const image::BrokerImage& broker, bool isLocal, TimeP
   session.hasBeenDue = false;
 }
 
-void BrokerSessions::end(const image::BrokerImage& broker, std::string why, TimePoint now) {
+void BrokerSessions::end(const image::BrokerImage& broker, std::string reason, TimePoint now) {
   Session& session = sessionOf(broker);
   if (!session.whyEnded.empty()) return;
-  session.whyEnded = std::move(why);
+  session.whyEnded = std::move(reason);
   session.deadline = now;
 }
 
@@ -53,7 +53,7 @@ std::vector<BrokerSessions::Fencing> BrokerSessions::takeDue(const image::Cluste
     session.deadline = now + kFencingRetry;
     due.push_back({.broker = broker,
                    .epoch = session.epoch,
-                   .why = session.whyEnded,
+                   .reason = session.whyEnded,
                    .isRetry = std::exchange(session.hasBeenDue, true)});
   }
   return due;

@@ -21,7 +21,7 @@ class BrokerSessions {
   struct Fencing {
     std::int32_t broker = -1;
     std::int64_t epoch = -1;
-    std::string why = {};
+    std::string reason = {};
     bool isRetry = false;
   };
 
@@ -30,7 +30,7 @@ class BrokerSessions {
   /// Records a sign of life. The session of a broker in the controller's own process (`isLocal`) never expires.
   void renew(const image::BrokerImage& broker, bool isLocal, TimePoint now);
   /// Ends the session early, because the broker's process is gone.
-  void end(const image::BrokerImage& broker, std::string why, TimePoint now);
+  void end(const image::BrokerImage& broker, std::string reason, TimePoint now);
   /// Returns the brokers to fence now. Forgets the ended sessions that need no fencing according to `image`.
   [[nodiscard]] std::vector<Fencing> takeDue(const image::ClusterImage& image, TimePoint now);
   [[nodiscard]] std::optional<TimePoint> nextDeadline() const;

@@ -14,8 +14,8 @@ namespace {
 }  // namespace
 
 Status checkTopicName(std::string_view name) {
-  const auto bad = [](std::string why) {
-    return fail(ErrorCode::InvalidTopicException, "Topic name is invalid: " + std::move(why));
+  const auto bad = [](std::string reason) {
+    return fail(ErrorCode::InvalidTopicException, "Topic name is invalid: " + std::move(reason));
   };
   if (name.empty()) return bad("the empty string is not allowed");
   if (name == "." || name == "..") return bad(fmt::format("'{}' is not allowed", name));

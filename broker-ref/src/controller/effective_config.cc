@@ -12,7 +12,7 @@ namespace {
 
 /// A broker key in another unit. The key in config.def takes precedence; `factor` converts to its unit.
 struct UnitSynonym {
-  std::string_view of = {};
+  std::string_view primaryKey = {};
   std::string_view key = {};
   std::int64_t factor = 1;
 };
@@ -52,7 +52,7 @@ EffectiveConfig ConfigView::brokerConfig(std::string_view key) const {
   if (effective.row != nullptr && effective.row->name != key)
     addBrokerSynonyms(effective.row->name, effective.synonyms);
   for (const UnitSynonym& unit : kUnitSynonyms)
-    if (unit.of == key) addBrokerSynonyms(unit.key, effective.synonyms);
+    if (unit.primaryKey == key) addBrokerSynonyms(unit.key, effective.synonyms);
   return effective;
 }
 
@@ -66,7 +66,7 @@ EffectiveConfig ConfigView::inherit(const config::ConfigRow& row, const image::C
   if (row.synonym.empty() && source == ConfigSource::Group)
     effective.synonyms = {{std::string(row.name), row.defaultValue}};
   for (const UnitSynonym& unit : kUnitSynonyms) {
-    if (effective.value || unit.of != row.synonym) continue;
+    if (effective.value || unit.primaryKey != row.synonym) continue;
     const EffectiveConfig coarse = brokerConfig(unit.key);
     if (coarse.value)
       effective.value = std::to_string(parseDecimal<std::int64_t>(*coarse.value).value_or(0) * unit.factor);

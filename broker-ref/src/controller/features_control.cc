@@ -60,9 +60,9 @@ constexpr std::int16_t kReversibleLevel = 31;
 }
 
 // Tools print these messages, so they match Apache Kafka's wording.
-[[nodiscard]] Status reject(const FeatureUpdateKey& wanted, std::string_view why) {
+[[nodiscard]] Status reject(const FeatureUpdateKey& wanted, std::string_view reason) {
   return fail(ErrorCode::InvalidUpdateVersion, fmt::format("Invalid update version {} for feature {}. {}",
-                                                           wanted.maxVersionLevel, shortened(wanted.feature), why));
+                                                           wanted.maxVersionLevel, shortened(wanted.feature), reason));
 }
 
 [[nodiscard]] Status checkRange(const FeatureUpdateKey& wanted, std::string_view kind, std::int32_t id,

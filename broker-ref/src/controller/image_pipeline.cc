@@ -107,18 +107,18 @@ void ImagePipeline::publishNext() {
     committed_ = next.image;
     publishedEnd_ = next.end;
     if (!published_ || !hasChanged) {
-      applied();
+      onApplied();
       continue;
     }
     published_(next.image, std::move(next.delta), lifetime_.guard([this] {
-      applied();
+      onApplied();
       publishNext();
     }));
   }
   isDraining_ = false;
 }
 
-void ImagePipeline::applied() {
+void ImagePipeline::onApplied() {
   isPublishing_ = false;
   if (pending_.empty()) return;  // closed meanwhile
   const Respond respond = std::move(pending_.front().respond);

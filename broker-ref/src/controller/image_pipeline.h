@@ -92,7 +92,7 @@ class ImagePipeline {
   [[nodiscard]] Status replayInto(image::ImageBuilder& builder, const Buffer& value, std::int64_t offset);
   void advance(image::ImageBuilder& builder, std::int32_t epoch, std::int64_t end);
   void publishNext();
-  void applied();
+  void onApplied();
 
   raft::MetadataLog& metadata_;
   raft::RaftDriver& raft_;

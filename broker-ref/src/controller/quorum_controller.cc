@@ -65,7 +65,7 @@ Status QuorumController::start(BrokerRegistration broker) {
     if (raft_.isActive()) led = lead(broker);
   });
   const Status started = raft_.start();
-  listen([this] { leaderChanged(); });
+  listen([this] { handleLeaderChange(); });
   return started ? led : started;
 }
 
@@ -81,22 +81,22 @@ Status QuorumController::lead(const BrokerRegistration& broker) {
 }
 
 Status QuorumController::join() {
-  listen([this] { leaderChanged(); });
-  committed(raft_.core().highWatermark());
+  listen([this] { handleLeaderChange(); });
+  handleCommit(raft_.core().highWatermark());
   return raft_.start();
 }
 
 void QuorumController::listen(std::function<void()> leaderChanged) {
-  raft_.listen({.committed = [this](std::int64_t end) { committed(end); },
+  raft_.listen({.committed = [this](std::int64_t end) { handleCommit(end); },
                 .leaderChanged = [changed = std::move(leaderChanged)](const raft::Leadership&) { changed(); },
-                .failed = [this](const Error& error) { failed(error); }});
+                .failed = [this](const Error& error) { handleFailure(error); }});
 }
 
-void QuorumController::leaderChanged() {
+void QuorumController::handleLeaderChange() {
   if (isLeading()) resign();
   if (raft_.isActive()) {
     if (const Status active = activate(); !active) {
-      failed(active.error());
+      handleFailure(active.error());
       return;
     }
     options_.log.info("node {} is the active controller of epoch {}", options_.nodeId, changes_.leaderEpoch());
@@ -138,17 +138,17 @@ void QuorumController::resign() {
   images_.rollBack();
 }
 
-void QuorumController::committed(std::int64_t highWatermark) {
+void QuorumController::handleCommit(std::int64_t highWatermark) {
   if (!isLeading()) {
     if (const Status built = images_.replayUpTo(highWatermark); !built) {
-      failed(built.error());
+      handleFailure(built.error());
       return;
     }
   }
   images_.commitUpTo(highWatermark);
 }
 
-void QuorumController::failed(const Error& error) {
+void QuorumController::handleFailure(const Error& error) {
   changes_.stop();
   images_.failAll(ErrorCode::KafkaStorageError);
   failed_(error);
@@ -259,17 +259,17 @@ void QuorumController::renewSession(const image::BrokerImage& broker) {
   deadlineChanged_();
 }
 
-void QuorumController::fence(std::int32_t id, std::int64_t epoch, std::string why) {
+void QuorumController::fence(std::int32_t id, std::int64_t epoch, std::string reason) {
   const image::BrokerImage* broker = registered(id, epoch);
   if (broker == nullptr) return;
-  sessions_.end(*broker, std::move(why), options_.clock->now());
+  sessions_.end(*broker, std::move(reason), options_.clock->now());
   deadlineChanged_();
 }
 
 void QuorumController::fenceDueBrokers(TimePoint now) {
   BrokerFencing::Request request;
   for (const BrokerSessions::Fencing& due : sessions_.takeDue(*images_.working(), now)) {
-    if (!due.isRetry) options_.log.warn("broker {} is fenced: {}", due.broker, due.why);
+    if (!due.isRetry) options_.log.warn("broker {} is fenced: {}", due.broker, due.reason);
     request.epochs[due.broker] = due.epoch;
   }
   if (!request.epochs.empty()) changes_.submit<BrokerFencing>(std::move(request), ignoreResponse());

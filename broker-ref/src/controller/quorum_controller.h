@@ -76,7 +76,7 @@ class QuorumController final : public ControllerClient {
   void heartbeat(protocol::BrokerHeartbeatRequest request, Done<protocol::BrokerHeartbeatResponse> done);
   /// If this node is the leader, the next expire() fences the broker with this epoch. That is retried until it is done
   /// or the broker sends a heartbeat.
-  void fence(std::int32_t broker, std::int64_t epoch, std::string why);
+  void fence(std::int32_t broker, std::int64_t epoch, std::string reason);
 
   /// Returns whether this node may change metadata.
   [[nodiscard]] bool isActive() const noexcept { return raft_.isActive(); }
@@ -97,13 +97,13 @@ class QuorumController final : public ControllerClient {
   template <class Change, class Response>
   void submit(typename Change::Request request, Done<Response> done);
   void listen(std::function<void()> leaderChanged);
-  void leaderChanged();
+  void handleLeaderChange();
   [[nodiscard]] bool hasExited(const image::BrokerImage& own) const;
   [[nodiscard]] Status activate();
   void resign();
   [[nodiscard]] Status lead(const BrokerRegistration& broker);
-  void committed(std::int64_t highWatermark);
-  void failed(const Error& error);
+  void handleCommit(std::int64_t highWatermark);
+  void handleFailure(const Error& error);
   /// Returns null unless this node leads and the broker is registered with this epoch.
   [[nodiscard]] const image::BrokerImage* registered(std::int32_t broker, std::int64_t epoch) const;
   void renewSession(const image::BrokerImage& broker);

@@ -97,10 +97,10 @@ constexpr std::string_view kMetadataTopic = "__cluster_metadata";
   return placeReplicas(context.image, count, factor, context.random.next());
 }
 
-void describeNewTopic(const ControlContext& context, const image::ConfigMap& own, CreateResult& result) {
+void describeNewTopic(const ControlContext& context, const image::ConfigMap& overrides, CreateResult& result) {
   const ConfigView view(context.config, context.image, context.brokerId);
   std::vector<protocol::CreateTopicsResponse::CreatableTopicConfigs> configs;
-  for (const EffectiveConfig& effective : view.topicConfigs(own)) {
+  for (const EffectiveConfig& effective : view.topicConfigs(overrides)) {
     protocol::CreateTopicsResponse::CreatableTopicConfigs entry;
     entry.name = effective.row->name;
     entry.value = effective.value;
@@ -114,14 +114,14 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
 [[nodiscard]] Status createTopic(const ControlContext& context, const CreateRequest::CreatableTopic& topic,
                                  DirectoryChooser& directories, RecordList& records, CreateResult& result) {
   if (topic.configs.size() > kMaxConfigs) return fail(ErrorCode::InvalidConfig, "Too many configs for one topic.");
-  image::ConfigMap own;
+  image::ConfigMap overrides;
   for (const auto& config : topic.configs) {
     if (!config.value)
       return fail(ErrorCode::InvalidConfig, fmt::format("Null value not supported for topic configs: {}", config.name));
-    own.insert_or_assign(config.name, *config.value);
+    overrides.insert_or_assign(config.name, *config.value);
   }
-  for (const auto& [name, value] : own) KLAMM_TRY(checkTopicConfig(name, value));
-  KLAMM_TRY(checkTopicConfigsTogether(context, own));
+  for (const auto& [name, value] : overrides) KLAMM_TRY(checkTopicConfig(name, value));
+  KLAMM_TRY(checkTopicConfigsTogether(context, overrides));
   KLAMM_TRY_ASSIGN(const Replicas replicas, replicasFor(context, topic));
   // Brokers create the internal topics for all clients.
   if (!image::isInternalTopic(topic.name)) KLAMM_TRY(chargeMutations(context, replicas.size()));
@@ -131,7 +131,7 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
   created.name = topic.name;
   created.topicId = id;
   KLAMM_TRY(records.add(created, 0));
-  for (const auto& [name, value] : own) {
+  for (const auto& [name, value] : overrides) {
     protocol::ConfigRecord config;
     config.resourceType = static_cast<std::int8_t>(image::ConfigResourceType::Topic);
     config.resourceName = topic.name;
@@ -146,7 +146,7 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
   result.topicId = id;
   result.numPartitions = static_cast<std::int32_t>(replicas.size());
   result.replicationFactor = static_cast<std::int16_t>(replicas.front().size());
-  describeNewTopic(context, own, result);
+  describeNewTopic(context, overrides, result);
   return {};
 }
 
@@ -192,9 +192,9 @@ void TopicCreation::create(const Request::CreatableTopic& topic) {
   if (!status || request_.validateOnly) return;
   outcome.records.add(std::move(records));
   if (image::isInternalTopic(topic.name)) return;  // the broker chose these settings itself
-  image::ConfigMap own;
-  for (const auto& config : topic.configs) own.insert_or_assign(config.name, config.value.value_or(""));
-  warnAboutIgnoredConfigs(context_.log, {image::ConfigResourceType::Topic, topic.name}, {}, own);
+  image::ConfigMap overrides;
+  for (const auto& config : topic.configs) overrides.insert_or_assign(config.name, config.value.value_or(""));
+  warnAboutIgnoredConfigs(context_.log, {image::ConfigResourceType::Topic, topic.name}, {}, overrides);
 }
 
 namespace {
@@ -203,7 +203,7 @@ using DeleteRequest = protocol::DeleteTopicsRequest;
 using DeleteResult = protocol::DeleteTopicsResponse::DeletableTopicResult;
 
 [[nodiscard]] Status deleteTopic(const ControlContext& context, const DeleteRequest::DeleteTopicState& requested,
-                                 std::set<Uuid>& gone, RecordList& records, DeleteResult& result) {
+                                 std::set<Uuid>& deletedIds, RecordList& records, DeleteResult& result) {
   const bool byId = !requested.topicId.isZero();
   if (requested.name && byId)
     return fail(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id.");
@@ -215,7 +215,7 @@ using DeleteResult = protocol::DeleteTopicsResponse::DeletableTopicResult;
   }
   result.name = topic->name;
   result.topicId = topic->id;
-  if (!gone.insert(topic->id).second) return fail(ErrorCode::InvalidRequest, "Duplicate topic name.");
+  if (!deletedIds.insert(topic->id).second) return fail(ErrorCode::InvalidRequest, "Duplicate topic name.");
   KLAMM_TRY(chargeMutations(context, topic->partitions.size()));
   protocol::RemoveTopicRecord removed;
   removed.topicId = topic->id;

@@ -40,8 +40,8 @@ constexpr std::string_view kServedApis[] = {
 #undef KLAMM_SERVED
 };
 
-[[nodiscard]] tl::unexpected<Error> expected(std::string_view what, std::string_view word) {
-  return fail(ErrorCode::IllegalArgument, fmt::format("expected {}, got '{}'", what, shortened(word)));
+[[nodiscard]] tl::unexpected<Error> expected(std::string_view expectation, std::string_view word) {
+  return fail(ErrorCode::IllegalArgument, fmt::format("expected {}, got '{}'", expectation, shortened(word)));
 }
 
 /// Splits a line at white space. A word that starts with '#' begins a comment.

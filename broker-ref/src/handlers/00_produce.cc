@@ -49,7 +49,7 @@ struct PendingProduce {
   /// Beyond each batch's first. A compressed batch of 100 bytes can hold a thousand invalid records.
   int spareRecordErrors = 10'000;
 
-  void done(std::size_t topic, std::size_t partition, std::string_view name, log::AppendResult result) {
+  void completePartition(std::size_t topic, std::size_t partition, std::string_view name, log::AppendResult result) {
     auto& out = response.responses[topic].partitionResponses[partition];
     out.errorCode = errorForVersion(ProduceRequest::kApiKey, context.version(), result.error.code());
     out.baseOffset = result.error ? -1 : result.baseOffset;
@@ -152,10 +152,12 @@ struct PartitionWrite {
   std::size_t partition;
   std::string_view name;  ///< owned by the image
 
-  void operator()(log::AppendResult result) const { pending->done(topic, partition, name, std::move(result)); }
-  bool append(const TopicPartition& where, const record::RecordBatchView& batch, AppendParams params) const {
+  void operator()(log::AppendResult result) const {
+    pending->completePartition(topic, partition, name, std::move(result));
+  }
+  bool append(const TopicPartition& topicPartition, const record::RecordBatchView& batch, AppendParams params) const {
     params.parsed = &batch;
-    return pending->context.broker.replicas.append(where, batch.bytes(), params, *this);
+    return pending->context.broker.replicas.append(topicPartition, batch.bytes(), params, *this);
   }
 };
 
@@ -215,31 +217,32 @@ class ProduceOperation {
     const bool byId = protocol::versions::produce_request::topic_data::kTopicId.contains(pending_->context.version());
     const AppendParams params{
         .requiredAcks = request_.acks, .timeout = Millis(request_.timeoutMs), .topicId = byId ? topic_->id : Uuid()};
-    const TopicPartition where{topic_->name, data.index};
+    const TopicPartition topicPartition{topic_->name, data.index};
     const record::BatchHeader& header = batch->header();
     if (header.isTransactional() && header.hasProducerId() &&
-        !pending_->context.broker.transactionVerifier.isOpen(where, header.producerId, header.producerEpoch)) {
-      verifyAndAppend(write, where, *batch, params);
+        !pending_->context.broker.transactionVerifier.isOpen(topicPartition, header.producerId, header.producerEpoch)) {
+      verifyAndAppend(write, topicPartition, *batch, params);
       return;
     }
-    const bool isAppended = write.append(where, *batch, params);
+    const bool isAppended = write.append(topicPartition, *batch, params);
     if (!isAppended) isAppended_ = false;
   }
 
-  void verifyAndAppend(const PartitionWrite& write, const TopicPartition& where, const record::RecordBatchView& batch,
-                       AppendParams params) {
+  void verifyAndAppend(const PartitionWrite& write, const TopicPartition& topicPartition,
+                       const record::RecordBatchView& batch, AppendParams params) {
     isAppended_ = false;
     const record::BatchHeader& header = batch.header();
     const std::int16_t version = pending_->context.version();
     pending_->context.broker.transactionVerifier.verify(
-        *request_.transactionalId, {header.producerId, header.producerEpoch, version >= kTransactionsV2}, where,
-        header.baseSequence, [write, where, batch, params, version](ErrorCode error, std::uint64_t guard) mutable {
+        *request_.transactionalId, {header.producerId, header.producerEpoch, version >= kTransactionsV2},
+        topicPartition, header.baseSequence,
+        [write, topicPartition, batch, params, version](ErrorCode error, std::uint64_t guard) mutable {
           if (error != ErrorCode::None) {
             write(verificationFailure(error, version));
             return;
           }
           params.guard = guard;
-          write.append(where, batch, params);
+          write.append(topicPartition, batch, params);
         });
   }
 

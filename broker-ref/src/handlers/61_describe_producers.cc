@@ -26,10 +26,10 @@ struct DescribeProducers {
       const ErrorCode error = validate(context, topic.name);
       for (const std::int32_t index : topic.partitionIndexes) {
         co_yield {};
-        const TopicPartition where{topic.name, index};
-        if (described.contains(where)) continue;
-        out.partitions.push_back(describe(context.broker.replicas, where, error));
-        if (!out.partitions.back().activeProducers.empty()) described.insert(where);
+        const TopicPartition topicPartition{topic.name, index};
+        if (described.contains(topicPartition)) continue;
+        out.partitions.push_back(describe(context.broker.replicas, topicPartition, error));
+        if (!out.partitions.back().activeProducers.empty()) described.insert(topicPartition);
       }
       co_yield {};
     }
@@ -43,12 +43,12 @@ struct DescribeProducers {
     return isAllowed ? ErrorCode::None : ErrorCode::TopicAuthorizationFailed;
   }
 
-  [[nodiscard]] static Response::PartitionResponse describe(ReplicaManager& replicas, const TopicPartition& where,
-                                                            ErrorCode error) {
+  [[nodiscard]] static Response::PartitionResponse describe(ReplicaManager& replicas,
+                                                            const TopicPartition& topicPartition, ErrorCode error) {
     Response::PartitionResponse out;
-    out.partitionIndex = where.partition;
-    Partition* partition = replicas.find(where);
-    out.errorCode = error == ErrorCode::None && partition == nullptr ? replicas.whyMissing(where) : error;
+    out.partitionIndex = topicPartition.partition;
+    Partition* partition = replicas.find(topicPartition);
+    out.errorCode = error == ErrorCode::None && partition == nullptr ? replicas.whyMissing(topicPartition) : error;
     if (out.errorCode != ErrorCode::None) return out;
     for (const auto& [id, entry] : partition->log().producers().all()) {
       const std::int32_t sequence = entry.last() == nullptr ? -1 : entry.last()->lastSequence;

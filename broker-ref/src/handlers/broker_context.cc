@@ -27,10 +27,10 @@ void BrokerContext::requestProducerIds() {
                          block.producerIdStart <= INT64_MAX - block.producerIdLen;
     if (block.errorCode != ErrorCode::None || !isValid) {
       const ErrorCode code = block.errorCode != ErrorCode::None ? block.errorCode : ErrorCode::UnknownServerError;
-      ids.blockRejected({code, "the controller returned no producer ids"});
+      ids.onBlockRejected({code, "the controller returned no producer ids"});
       return;
     }
-    ids.blockArrived(block.producerIdStart, block.producerIdLen, [this] { requestProducerIds(); });
+    ids.onBlockArrived(block.producerIdStart, block.producerIdLen, [this] { requestProducerIds(); });
   });
 }
 

@@ -35,8 +35,8 @@ namespace {
 
 constexpr std::int32_t kNoLeaderChange = -2;
 
-[[nodiscard]] tl::unexpected<Error> damaged(std::string what) {
-  return fail(ErrorCode::MalformedResponse, "metadata log: " + std::move(what));
+[[nodiscard]] tl::unexpected<Error> damaged(std::string problem) {
+  return fail(ErrorCode::MalformedResponse, "metadata log: " + std::move(problem));
 }
 
 template <class Record, class Node>

@@ -34,7 +34,7 @@ class DirectoryLease {
   bool hasEnded_ KLAMM_GUARDED_BY(mutex_) = false;
 };
 
-/// A pending flush of one log. Call run() on any thread, then PartitionLog::flushed() on the log's thread.
+/// A pending flush of one log. Call run() on any thread, then PartitionLog::onFlushed() on the log's thread.
 /// Threading: value type.
 struct FlushJob {
   Disk* disk = nullptr;

@@ -56,7 +56,7 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
     isFlushing_ = false;
     if (!synced) log_.warn("{}", synced.error().context());
     for (std::size_t i = 0; synced && i < flush->jobs.size(); ++i)
-      if (PartitionLog* log = findLog(logs_, flush->partitions[i])) log->flushed(flush->jobs[i]);
+      if (PartitionLog* log = findLog(logs_, flush->partitions[i])) log->onFlushed(flush->jobs[i]);
     if (flush->next) flushFrom(*flush->next, worker);
   };
   const auto sync = [flush] {
@@ -82,7 +82,7 @@ Status LogFlusher::closeLogs(const LogDirectory& directory) {
     }
   }
   KLAMM_TRY(FlushJob::runAll(jobs));
-  for (std::size_t i = 0; i < jobs.size(); ++i) closing[i]->flushed(jobs[i]);
+  for (std::size_t i = 0; i < jobs.size(); ++i) closing[i]->onFlushed(jobs[i]);
   for (const auto& [partition, open] : logs_)
     if (open.directory == &directory) open.log->closeFiles();
   return first;

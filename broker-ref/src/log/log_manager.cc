@@ -20,11 +20,12 @@ constexpr const char* kAssignment = "/.klamm_assigned";
 // --- start -----------------------------------------------------------------------------------------------------------
 
 Result<std::unique_ptr<LogManager>> LogManager::open(const Options& options) {
-  const DirectorySet::Options how{.disk = options.disk,
-                                  .log = options.log,
-                                  .bootId = options.bootId,
-                                  .acceptsDuplicates = options.acceptsDuplicates};
-  KLAMM_TRY_ASSIGN(DirectorySet directories, DirectorySet::open(how, options.directories, options.metadataDirectory));
+  const DirectorySet::Options directoryOptions{.disk = options.disk,
+                                               .log = options.log,
+                                               .bootId = options.bootId,
+                                               .acceptsDuplicates = options.acceptsDuplicates};
+  KLAMM_TRY_ASSIGN(DirectorySet directories,
+                   DirectorySet::open(directoryOptions, options.directories, options.metadataDirectory));
   return std::unique_ptr<LogManager>(new LogManager(options, std::move(directories)));
 }
 
@@ -226,16 +227,16 @@ void LogManager::housekeep(Executor& worker) {
   if (const Status saved = directories_.saveLost(); !saved) options_.log.warn("{}", saved.error().context());
 }
 
-std::vector<TopicPartition> LogManager::takeOffline(const std::string& path, const Error& why) {
+std::vector<TopicPartition> LogManager::takeOffline(const std::string& path, const Error& reason) {
   std::vector<TopicPartition> gone;
   for (LogDirectory& directory : directories_.all()) {
     if (!directory.online || !directory.contains(path)) continue;
     directory.online = false;
-    options_.log.error("{} is offline: {}", directory.path, why.context());
-    if (&directory == &metadataDirectory() && metadataLog_ != nullptr) metadataLog_->takeOffline(why);
+    options_.log.error("{} is offline: {}", directory.path, reason.context());
+    if (&directory == &metadataDirectory() && metadataLog_ != nullptr) metadataLog_->takeOffline(reason);
     for (auto& [partition, open] : logs_) {
       if (open.directory != &directory) continue;
-      open.log->takeOffline(why);
+      open.log->takeOffline(reason);
       gone.push_back(partition);
     }
   }

@@ -111,7 +111,7 @@ class LogManager {
   /// Runs periodic work: syncs segments on the worker, expires producers, removes deleted files and saves checkpoints.
   void housekeep(Executor& worker);
   /// Stops all I/O in the directory that contains `path`. Returns the partitions that went offline.
-  std::vector<TopicPartition> takeOffline(const std::string& path, const Error& why);
+  std::vector<TopicPartition> takeOffline(const std::string& path, const Error& reason);
   /// Returns false if the metadata directory or all data directories are offline.
   [[nodiscard]] bool canServe() const noexcept;
   /// Registers the metadata log so that its recovery point is checkpointed. The quorum opens and closes it.

@@ -25,8 +25,8 @@ void syncDirectoriesAbove(Disk& disk, const std::string& directory) {
 std::string metaPropertiesPath(const std::string& directory) { return directory + "/meta.properties"; }
 
 Result<MetaProperties> parseMetaProperties(const std::string& text, const std::string& path) {
-  const auto bad = [&path](std::string_view what) {
-    return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", path, what));
+  const auto bad = [&path](std::string_view problem) {
+    return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", path, problem));
   };
   KLAMM_TRY_ASSIGN(const Properties properties, Properties::parse(text, path));
   const std::string* version = properties.find("version");

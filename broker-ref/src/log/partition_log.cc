@@ -222,8 +222,8 @@ AppendResult PartitionLog::appendAsFollower(const Buffer& bytes, std::int64_t no
 std::int64_t PartitionLog::timeToRoll() {
   const std::int64_t maximum = std::min(config_.segmentJitterMs, config_.segmentMs);
   if (maximum <= 0) return config_.segmentMs;
-  const std::string which = segmentFileName(active().baseOffset(), name_);
-  return config_.segmentMs - crc32c(asBytes(which)) % maximum;
+  const std::string fileName = segmentFileName(active().baseOffset(), name_);
+  return config_.segmentMs - crc32c(asBytes(fileName)) % maximum;
 }
 
 Status PartitionLog::rollIfNeeded(std::size_t bytes, std::int64_t maxTimestamp, std::int64_t lastOffset,
@@ -677,7 +677,7 @@ std::optional<FlushJob> PartitionLog::prepareFlush(FlushScope scope) {
   return job;
 }
 
-void PartitionLog::flushed(const FlushJob& job) {
+void PartitionLog::onFlushed(const FlushJob& job) {
   if (job.log != lease_) return;
   producers_->noteSynced(job.paths);
   if (job.epochs) epochs_->noteSaved(*job.epochs);
@@ -696,7 +696,7 @@ Status PartitionLog::flush() {
   const auto job = prepareFlush();
   if (!job) return {};
   KLAMM_TRY(job->run());
-  flushed(*job);
+  onFlushed(*job);
   if (job->recordsUpTo < logEndOffset_)
     return fail(ErrorCode::KafkaStorageError, name_ + ": some files cannot be opened");
   return {};
@@ -729,14 +729,14 @@ Status PartitionLog::close() {
   KLAMM_TRY_ASSIGN(const auto job, prepareClose());
   if (job) {
     KLAMM_TRY(job->run());
-    flushed(*job);
+    onFlushed(*job);
   }
   closeFiles();
   return {};
 }
 
-void PartitionLog::takeOffline(const Error& why) {
-  if (!failure_) failure_ = Error(ErrorCode::KafkaStorageError, name_ + " is offline: " + why.context());
+void PartitionLog::takeOffline(const Error& reason) {
+  if (!failure_) failure_ = Error(ErrorCode::KafkaStorageError, name_ + " is offline: " + reason.context());
   closeFiles();
 }
 

@@ -205,13 +205,13 @@ class PartitionLog {
   /// Returns a job that makes the appended data durable, or nullopt if it already is.
   [[nodiscard]] std::optional<FlushJob> prepareFlush(FlushScope scope = FlushScope::All);
   /// Records a successful job: data below its `upTo` is durable, unless truncated since. Ignores other logs' jobs.
-  void flushed(const FlushJob& job);
+  void onFlushed(const FlushJob& job);
   /// Prepares and runs a flush on this thread.
   [[nodiscard]] Status flush();
   /// Writes the indexes and snapshot for a clean shutdown, syncs and closes the files. Slow.
   [[nodiscard]] Status close();
-  /// Performs the first step of close(), so that many logs can be synced together. Run the job, then call flushed() and
-  /// closeFiles().
+  /// Performs the first step of close(), so that many logs can be synced together. Run the job, then call onFlushed()
+  /// and closeFiles().
   [[nodiscard]] Result<std::optional<FlushJob>> prepareClose();
   void closeFiles();
   /// Keeps pending flushes from writing to the directory. Call it before the directory is moved away.
@@ -221,7 +221,7 @@ class PartitionLog {
   [[nodiscard]] bool isStartInDoubt() const noexcept { return isStartInDoubt_; }
   void setStartInDoubt(bool isInDoubt) noexcept { isStartInDoubt_ = isInDoubt; }
   /// Makes all later calls fail without touching files, because the directory has failed.
-  void takeOffline(const Error& why);
+  void takeOffline(const Error& reason);
   /// Returns the error that made the log unusable, if any.
   [[nodiscard]] const Error& failure() const noexcept { return failure_; }
   /// Drops producers that have been silent for producer.id.expiration.ms. Takes the monotonic time.

@@ -329,8 +329,8 @@ std::vector<std::byte> ProducerStates::encodeSnapshot(
 }
 
 Result<std::unordered_map<std::int64_t, ProducerEntry>> ProducerStates::decodeSnapshot(BytesView bytes) {
-  const auto damaged = [](const char* why) {
-    return fail(ErrorCode::CorruptMessage, std::string("producer snapshot: ") + why);
+  const auto damaged = [](const char* reason) {
+    return fail(ErrorCode::CorruptMessage, std::string("producer snapshot: ") + reason);
   };
   if (bytes.size() < kSnapshotHead) return damaged("too short");
   if (loadBigEndian<std::int16_t>(bytes.data()) != kSnapshotVersion) return damaged("unknown version");

@@ -46,9 +46,10 @@ constexpr auto kWarnInterval = std::chrono::minutes(1);
 [[nodiscard]] std::string whyLost(std::int32_t id, const image::BrokerImage* successor) {
   if (successor == nullptr) return fmt::format("broker {} was unregistered, or replaced by another process", id);
   const auto& endpoints = successor->endpoints;
-  const std::string where = endpoints.empty() ? "" : fmt::format(" at {}:{}", endpoints[0].host, endpoints[0].port);
+  const std::string addressSuffix =
+      endpoints.empty() ? "" : fmt::format(" at {}:{}", endpoints[0].host, endpoints[0].port);
   return fmt::format("another process{} has replaced this one as broker {}; this one's log directories are out of date",
-                     where, id);
+                     addressSuffix, id);
 }
 
 }  // namespace
@@ -67,7 +68,7 @@ void BrokerLifecycle::wake() {
   timer_.setAfter({});
 }
 
-void BrokerLifecycle::directoryFailed() {
+void BrokerLifecycle::onDirectoryFailed() {
   if (!directoryTimer_.isSet()) directoryTimer_.setAfter(options_.directoryFailureTimeout);
   wake();
 }
@@ -78,7 +79,7 @@ void BrokerLifecycle::onDirectoryTimeout() {
                    std::chrono::duration_cast<Millis>(options_.directoryFailureTimeout).count()));
 }
 
-void BrokerLifecycle::leaderChanged() {
+void BrokerLifecycle::onLeaderChanged() {
   inFlight_.reset();
   wake();
 }
@@ -93,7 +94,7 @@ bool BrokerLifecycle::holdsId(const image::ClusterImage& image) {
   return !isStopped_;
 }
 
-void BrokerLifecycle::imageApplied(const image::ClusterImage& image) {
+void BrokerLifecycle::onImageApplied(const image::ClusterImage& image) {
   std::vector<std::int32_t> live = image.liveBrokers();
   const bool haveBrokersChanged = live != liveBrokers_;
   liveBrokers_ = std::move(live);
@@ -227,8 +228,8 @@ Duration BrokerLifecycle::heartbeatDelay() const {
   return options_.interval;
 }
 
-void BrokerLifecycle::fail(ErrorCode code, std::string why) {
-  if (!std::exchange(isStopped_, true)) options_.failed(Error(code, std::move(why)));
+void BrokerLifecycle::fail(ErrorCode code, std::string reason) {
+  if (!std::exchange(isStopped_, true)) options_.failed(Error(code, std::move(reason)));
 }
 
 void BrokerLifecycle::leave(Duration limit, std::function<void()> done) {

@@ -48,15 +48,15 @@ class BrokerLifecycle {
   void wake();
   /// Reports the offline directories. Fails if the controller does not confirm them in time, because until then no
   /// other replica takes over their partitions.
-  void directoryFailed();
+  void onDirectoryFailed();
   /// Gives up waiting for the previous active controller, which may be frozen.
-  void leaderChanged();
+  void onLeaderChanged();
   /// Call with each committed image before acting on it. Returns false if the image is not meant for this process,
   /// because it has lost its id.
   [[nodiscard]] bool holdsId(const image::ClusterImage& image);
   /// Reports progress immediately if the controller may be waiting for it: to unfence this broker, or to let another
   /// one stop.
-  void imageApplied(const image::ClusterImage& image);
+  void onImageApplied(const image::ClusterImage& image);
   /// Call if a log turns out to be damaged. If the current registration reported a clean shutdown, registers again
   /// under a new incarnation id without that claim.
   void retractCleanStop(Random& random);
@@ -72,7 +72,7 @@ class BrokerLifecycle {
   void onRegistration(const protocol::BrokerRegistrationResponse& response);
   void onRejected(ErrorCode error);
   void onHeartbeat(const protocol::BrokerHeartbeatResponse& response);
-  void fail(ErrorCode code, std::string why);
+  void fail(ErrorCode code, std::string reason);
   [[nodiscard]] Duration heartbeatDelay() const;
   void onDirectoryTimeout();
   void finishLeaving();

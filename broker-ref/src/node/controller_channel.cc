@@ -19,7 +19,7 @@ void ControllerChannel::close() {
   forwarding_.close();
 }
 
-void ControllerChannel::leaderChanged() {
+void ControllerChannel::onLeaderChanged() {
   const std::int32_t leader = raft_->core().leaderId();
   if (leader < 0 || leader == leader_) return;
   const std::int32_t before = std::exchange(leader_, leader);
@@ -32,9 +32,9 @@ void ControllerChannel::leaderChanged() {
 std::string ControllerChannel::failures() {
   std::string all;
   const auto add = [&](std::int32_t node, const std::string& name) {
-    Error why = peers_.network().status(node, client::Channel::Coordinator).lastFailure;
-    if (!why) why = peers_.network().status(node, client::Channel::Fetch).lastFailure;
-    if (why) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, describeFailure(why));
+    Error reason = peers_.network().status(node, client::Channel::Coordinator).lastFailure;
+    if (!reason) reason = peers_.network().status(node, client::Channel::Fetch).lastFailure;
+    if (reason) all += fmt::format("{}{}: {}", all.empty() ? "" : "; ", name, describeFailure(reason));
   };
   for (const raft::Voter& voter : raft_->core().voterSet().voters) add(voter.id, fmt::format("node {}", voter.id));
   std::int32_t bootstrapId = -1;

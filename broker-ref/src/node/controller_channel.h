@@ -32,7 +32,7 @@ class ControllerChannel final : public raft::QuorumNetwork {
   /// Takes the addresses of controllers from this driver. Must be called before the first request.
   void attach(raft::RaftDriver& raft) noexcept { raft_ = &raft; }
   /// Cancels the requests to the previous leader, which may be frozen, so that they can go to the new one.
-  void leaderChanged();
+  void onLeaderChanged();
 
   void send(std::int32_t to, const raft::Request& request, Done done) override;
   /// `callback` takes Result<Request::Response>.

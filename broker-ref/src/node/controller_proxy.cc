@@ -297,10 +297,10 @@ void ControllerProxy::deliver(std::shared_ptr<Call<Request>> call, typename Requ
 void ControllerProxy::holdUntilVisible(HeldResponse response) {
   const TimePoint until = response.until;
   held_.push_back(std::move(response));
-  (void)loop_.schedule(until, lifetime_.guard([this] { imageChanged(); }));
+  (void)loop_.schedule(until, lifetime_.guard([this] { onImageChanged(); }));
 }
 
-void ControllerProxy::imageChanged() {
+void ControllerProxy::onImageChanged() {
   for (std::size_t count = held_.size(); count > 0; --count) {
     HeldResponse first = std::move(held_.front());
     held_.pop_front();

@@ -44,7 +44,7 @@ class ControllerProxy final : public controller::ControllerClient, public Forwar
   void describeQuorum(controller::Done<controller::QuorumDescription> done) override;
 
   /// Call after applying an image. It may contain changes whose responses are being held.
-  void imageChanged();
+  void onImageChanged();
 
  private:
   template <class Request>

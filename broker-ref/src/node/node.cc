@@ -47,7 +47,7 @@ Status startAlone(NodeComponents& components) {
   components.updateAuthorizer();
   components.startup->openNow();
   if (components.lifecycle) components.lifecycle->start();
-  components.snapshots->imageChanged();
+  components.snapshots->onImageChanged();
   components.armController();
   return {};
 }

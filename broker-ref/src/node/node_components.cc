@@ -209,7 +209,7 @@ void NodeComponents::publish(std::shared_ptr<const image::ClusterImage> image, i
   // The stores in this node's own snapshot may be out of date, and would keep it from fetching the current ones.
   if (options.certificates != nullptr && controller->images().committedEnd() > committedAtStart)
     options.certificates->apply(*image, nodeId);
-  if (snapshots) snapshots->imageChanged();
+  if (snapshots) snapshots->onImageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
   for (PeerClient* peers : {brokerPeers.get(), sharePeers.get()})
     if (peers != nullptr)
@@ -228,7 +228,7 @@ void NodeComponents::publish(std::shared_ptr<const image::ClusterImage> image, i
   startup->publish(std::move(image), std::move(delta), std::move(applied));
 }
 
-void NodeComponents::imageApplied() {
+void NodeComponents::onImageApplied() {
   if (!startup->isLive()) {
     const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
     if (!secure) {
@@ -237,9 +237,9 @@ void NodeComponents::imageApplied() {
     }
   }
   if (cleaner) cleaner->configure(cleanerConfig());
-  if (proxy) proxy->imageChanged();
+  if (proxy) proxy->onImageChanged();
   if (failovers) failovers->update();
-  if (lifecycle) startup->imageApplied(*lifecycle);
+  if (lifecycle) startup->onImageApplied(*lifecycle);
 }
 
 /// Sets the fields that the broker's context and the controller's have in common.
@@ -369,7 +369,7 @@ void NodeComponents::wire() {
                                                                .live = options.live});
   if (channel) wirePeers();
   if (quorum.isBroker) wireCleanup();
-  publisher->onApplied([this] { imageApplied(); });
+  publisher->onApplied([this] { onImageApplied(); });
   controller->images().onPublished([this](auto image, auto delta, auto applied) {
     publish(std::move(image), std::move(delta), std::move(applied));
   });
@@ -441,8 +441,8 @@ void NodeComponents::wirePeers() {
     failovers->onConnectionLost(id);
   }));
   controller->onLeaderChanged([this] {
-    channel->leaderChanged();
-    if (lifecycle) lifecycle->leaderChanged();
+    channel->onLeaderChanged();
+    if (lifecycle) lifecycle->onLeaderChanged();
     if (controllerLifecycle) controllerLifecycle->wake();
     if (brokerWatch) brokerWatch->wake();
   });
@@ -463,7 +463,7 @@ void NodeComponents::takeFailures() {
     const auto partitions = logs->takeOffline(failed.path, failed.error);
     if (replicas != nullptr) replicas->takeOffline(partitions);
     if (controller != nullptr) controller->setOfflineDirectories(logs->offlineDirectories());
-    if (lifecycle && logs->offlineDirectories().size() > offline) lifecycle->directoryFailed();
+    if (lifecycle && logs->offlineDirectories().size() > offline) lifecycle->onDirectoryFailed();
     if (!logs->canServe()) fail(failed.error);
   }
 }

@@ -119,7 +119,7 @@ struct NodeComponents {
   void makeLifecycles();
   void publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                MetadataPublisher::Done applied);
-  void imageApplied();
+  void onImageApplied();
   void fail(const Error& error);
 };
 

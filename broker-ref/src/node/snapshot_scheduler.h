@@ -24,7 +24,7 @@ class SnapshotScheduler {
         timer_(loop, [this] { write(); }) {}
 
   /// Call when the controller has a new image.
-  void imageChanged() {
+  void onImageChanged() {
     if (log_.bytesSinceSnapshot() >= maxBytes_) write();
     if (!timer_.isSet() && interval_.count() > 0) timer_.setAfter(interval_);
   }

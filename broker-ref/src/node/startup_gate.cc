@@ -49,7 +49,7 @@ std::int64_t StartupGate::metadataOffset() const {
   return isPublishing_ && !isReporting ? context.image->offset() : -1;
 }
 
-void StartupGate::imageApplied(BrokerLifecycle& lifecycle) {
+void StartupGate::onImageApplied(BrokerLifecycle& lifecycle) {
   const BrokerContext& context = options_.context;
   if (!isLive_ && context.logs.cleanBrokerEpoch() == -1) {  // a damaged replica must not stay eligible to lead
     lifecycle.retractCleanStop(options_.random);
@@ -59,7 +59,7 @@ void StartupGate::imageApplied(BrokerLifecycle& lifecycle) {
     reportDeadline_ = context.loop.now() + kMaxReportWait;
     if (options_.caughtUp) options_.caughtUp();
   }
-  lifecycle.imageApplied(*context.image);
+  lifecycle.onImageApplied(*context.image);
   const image::BrokerImage* self = context.image->broker(context.nodeId);
   if (!isLive_ && self != nullptr && !self->fenced && self->epoch == context.brokerEpoch) becomeLive();
 }

@@ -38,7 +38,7 @@ class StartupGate {
   void publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
                MetadataPublisher::Done applied);
   /// Reports the context's new image to `lifecycle`, and makes the broker live if that image unfences it.
-  void imageApplied(BrokerLifecycle& lifecycle);
+  void onImageApplied(BrokerLifecycle& lifecycle);
 
   [[nodiscard]] bool isLive() const noexcept { return isLive_; }
   /// Returns the offset to report in heartbeats: that of the context's image, or -1 while the broker must stay fenced.

@@ -332,7 +332,7 @@ void MetadataLog::finishSync(const Status& status, std::int64_t upTo, std::uint6
     if (onSynced_) onSynced_(status);
     return;
   }
-  if (job->disk != nullptr) log_->flushed(*job);
+  if (job->disk != nullptr) log_->onFlushed(*job);
   KLAMM_CHECK(truncations != truncations_ || upTo <= log_->logEndOffset());  // only a truncation shortens the log
   // After a truncation, the range may hold new records that are not synced yet.
   if (truncations == truncations_) durableEnd_ = std::max(durableEnd_, upTo);
@@ -429,12 +429,12 @@ void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vecto
       options_.log.warn("cannot write a snapshot of the metadata: {}", written.error().context());
       return;
     }
-    if (id.offset > snapshot_.offset) snapshotWritten(id);  // unless the leader has sent a newer one meanwhile
+    if (id.offset > snapshot_.offset) onSnapshotWritten(id);  // unless the leader has sent a newer one meanwhile
   }));
 }
 
 /// Keeps the previous snapshot and the log after it, for lagging replicas and in case the new snapshot is damaged.
-void MetadataLog::snapshotWritten(const LogEnd& snapshot) {
+void MetadataLog::onSnapshotWritten(const LogEnd& snapshot) {
   KLAMM_CHECK(start_.offset <= snapshot_.offset && snapshot_.offset < snapshot.offset);
   const LogEnd previous = std::exchange(snapshot_, snapshot);
   voters_.forgetBelow(snapshot.offset);

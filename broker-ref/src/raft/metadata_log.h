@@ -142,7 +142,7 @@ class MetadataLog final : public QuorumLog {
   [[nodiscard]] Status beginAbstention() const;
   [[nodiscard]] Status alignWithSnapshot();
   void beginAt(const LogEnd& snapshot, VoterSet voters);
-  void snapshotWritten(const LogEnd& snapshot);
+  void onSnapshotWritten(const LogEnd& snapshot);
   [[nodiscard]] bool isPastRetention();
   /// Removes the snapshots that end below this offset, and the files of dropped segments.
   void removeFilesBelow(std::int64_t offset);

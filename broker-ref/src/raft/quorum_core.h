@@ -72,7 +72,7 @@ struct LeaderChanged {
 struct ResumeVoting {};
 /// The log contradicts committed data or no epoch is left, so this node must stop.
 struct FatalError {
-  Error why = {};
+  Error reason = {};
 };
 using Action = std::variant<Persist, Send, AppendLeaderChange, AppendFetched, Truncate, Committed, LeaderChanged,
                             ResumeVoting, FatalError>;

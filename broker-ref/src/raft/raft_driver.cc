@@ -222,7 +222,7 @@ void RaftDriver::perform(const ResumeVoting&) {
   waitForDisk([log = &log_] { return log->endAbstention(); });
 }
 
-void RaftDriver::perform(const FatalError& fatal) { fail(fatal.why); }
+void RaftDriver::perform(const FatalError& fatal) { fail(fatal.reason); }
 
 /// Nothing else happens until the job is done.
 void RaftDriver::waitForDisk(Executor::Job job) {

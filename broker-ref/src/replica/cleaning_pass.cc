@@ -143,10 +143,10 @@ void CleaningPass::continueSwap(log::PartitionLog& log, const Status& synced) {
   resume({});
 }
 
-void CleaningPass::retrySwap(const Error& why) {
+void CleaningPass::retrySwap(const Error& reason) {
   if (!std::exchange(hasWarned_, true))
-    options_.log.warn("{}: cannot replace the compacted segments yet: {}", partition_.toString(), why.context());
-  postponed_ = klamm::fail(why);
+    options_.log.warn("{}: cannot replace the compacted segments yet: {}", partition_.toString(), reason.context());
+  postponed_ = klamm::fail(reason);
   timer_.setAfter(kSwapRetryDelay);
 }
 

@@ -52,7 +52,7 @@ class CleaningPass {
   void saveCheckpoints();
   void step();
   void continueSwap(log::PartitionLog& log, const Status& synced);
-  void retrySwap(const Error& why);
+  void retrySwap(const Error& reason);
   void syncDirectory();
   void fail(Partition& partition, const Error& error);
   /// Frees the cleaner's memory and files on its thread, then calls `done`.

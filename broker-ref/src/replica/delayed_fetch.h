@@ -35,7 +35,7 @@ class DelayedFetch final : public DelayedOperation {
   /// Makes the next read the last one.
   void endWait() noexcept { deadline_ = TimePoint::min(); }
 
-  void arrived(std::uint64_t bytes) override { arrived_ += bytes; }
+  void onBytesArrived(std::uint64_t bytes) override { arrived_ += bytes; }
   bool tryComplete() override;
   void expire() override;
   void onRemoved(std::unique_ptr<DelayedOperation> self) override;

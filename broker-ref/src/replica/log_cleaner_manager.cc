@@ -54,7 +54,7 @@ std::optional<log::DirtySection> LogCleanerManager::dueSection(Partition& partit
   return section.isDue ? std::optional(section) : std::nullopt;
 }
 
-void LogCleanerManager::finishSearch(const Candidate& dirtiest) {
+void LogCleanerManager::finishSearch(const LogToClean& dirtiest) {
   isSearching_ = false;
   if (dirtiest.ratio < 0) {
     if (std::exchange(hasCleaned_, false)) options_.logs.housekeep(options_.worker);

@@ -46,7 +46,7 @@ class LogCleanerManager {
   [[nodiscard]] bool skipBackoffIfDue(Partition& partition);
 
  private:
-  struct Candidate {
+  struct LogToClean {
     TopicPartition partition = {};
     double ratio = -1;  ///< -1: none
   };
@@ -55,7 +55,7 @@ class LogCleanerManager {
   [[nodiscard]] bool hasPass(const Partition& partition) const;
   /// Returns the partition's dirty section if a pass may start now.
   [[nodiscard]] std::optional<log::DirtySection> dueSection(Partition& partition) const;
-  void finishSearch(const Candidate& dirtiest);
+  void finishSearch(const LogToClean& dirtiest);
   void startPass(Partition& partition, std::int64_t endOffset);
   [[nodiscard]] TimePoint throttle(std::uint64_t bytes);
 

@@ -24,10 +24,10 @@ class PartitionIndex {
   template <class Key>
   using Topics = std::unordered_map<Key, std::vector<Partition*>>;
 
-  void set(const Partition& which, Partition* value) {
-    const auto index = static_cast<std::size_t>(which.topicPartition().partition);
-    setIn(byName_, which.topicPartition().topic, index, value);
-    setIn(byId_, which.topicId(), index, value);
+  void set(const Partition& partition, Partition* value) {
+    const auto index = static_cast<std::size_t>(partition.topicPartition().partition);
+    setIn(byName_, partition.topicPartition().topic, index, value);
+    setIn(byId_, partition.topicId(), index, value);
   }
   template <class Key>
   static void setIn(Topics<Key>& topics, const Key& topic, std::size_t index, Partition* value) {

@@ -24,9 +24,9 @@ std::optional<std::int64_t> ProducerIds::tryTake(const RequestBlock& requestBloc
   return std::nullopt;
 }
 
-void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock) {
+void ProducerIds::onBlockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock) {
   if (first < 0 || count <= 0 || first > INT64_MAX - count) {
-    blockRejected({ErrorCode::UnknownServerError, "the controller returned invalid producer ids"});
+    onBlockRejected({ErrorCode::UnknownServerError, "the controller returned invalid producer ids"});
     return;
   }
   isRequested_ = false;
@@ -47,7 +47,7 @@ void ProducerIds::requestOnce(const RequestBlock& requestBlock) {
   requestBlock();
 }
 
-void ProducerIds::blockRejected(const Error& error) {
+void ProducerIds::onBlockRejected(const Error& error) {
   isRequested_ = false;
   for (IdCallback& done : std::exchange(waiting_, {})) done(fail(error));
 }

@@ -20,7 +20,7 @@ namespace klamm::broker {
 class ProducerIds {
  public:
   using IdCallback = InlineFunction<void(Result<std::int64_t>), 64>;
-  /// Requests a block from the controller. blockArrived() or blockRejected() follows, possibly before it returns.
+  /// Requests a block from the controller. onBlockArrived() or onBlockRejected() follows, possibly before it returns.
   using RequestBlock = std::function<void()>;
 
   /// Calls `done` with an id, immediately or when the next block arrives.
@@ -31,8 +31,8 @@ class ProducerIds {
   void giveBack(std::int64_t id) noexcept {
     if (id == next_ - 1) next_ = id;
   }
-  void blockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock);
-  void blockRejected(const Error& error);
+  void onBlockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock);
+  void onBlockRejected(const Error& error);
   [[nodiscard]] std::size_t waiting() const noexcept { return waiting_.size(); }
 
  private:

@@ -41,7 +41,7 @@ void Purgatory::tryOne(Id id, std::uint64_t bytes) {
     }
     auto operation = std::move(found->second.operation);
     found->second.wokenAgain = false;
-    operation->arrived(bytes);
+    operation->onBytesArrived(bytes);
     const bool done = operation->tryComplete();
     found = waiting_.find(id);
     if (found == waiting_.end()) return;

@@ -18,7 +18,7 @@ class DelayedOperation {
  public:
   virtual ~DelayedOperation() = default;
   /// Called when bytes arrive for one of its keys. tryComplete() follows.
-  virtual void arrived(std::uint64_t bytes) { (void)bytes; }
+  virtual void onBytesArrived(std::uint64_t bytes) { (void)bytes; }
   /// Responds and returns true if the operation's condition is met.
   virtual bool tryComplete() = 0;
   /// Responds with whatever is available, after a timeout or when further waiting is pointless.

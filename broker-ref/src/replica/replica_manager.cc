@@ -41,10 +41,10 @@ constexpr std::uint64_t kBytesToWakeAnyFetch = std::uint64_t{1} << 31;
 
 /// Waits until an append may be acknowledged. Threading: the ReplicaManager's loop.
 struct ReplicaManager::DelayedProduce final : DelayedOperation {
-  DelayedProduce(ReplicaManager& owner, TopicPartition where, std::int16_t requiredAcks, log::AppendResult appended,
-                 AppendCallback callback)
+  DelayedProduce(ReplicaManager& owner, TopicPartition topicPartition, std::int16_t requiredAcks,
+                 log::AppendResult appended, AppendCallback callback)
       : manager(owner),
-        partition(std::move(where)),
+        partition(std::move(topicPartition)),
         acks(requiredAcks),
         result(std::move(appended)),
         done(std::move(callback)) {}
@@ -89,9 +89,9 @@ struct ReplicaManager::DelayedProduce final : DelayedOperation {
 
 /// Waits until the followers have deleted records too. Threading: the ReplicaManager's loop.
 struct ReplicaManager::DelayedDeleteRecords final : DelayedOperation {
-  DelayedDeleteRecords(ReplicaManager& owner, TopicPartition where, std::int64_t below,
+  DelayedDeleteRecords(ReplicaManager& owner, TopicPartition topicPartition, std::int64_t below,
                        InlineFunction<void(ErrorCode), 64> callback)
-      : manager(owner), partition(std::move(where)), offset(below), done(std::move(callback)) {}
+      : manager(owner), partition(std::move(topicPartition)), offset(below), done(std::move(callback)) {}
 
   bool tryComplete() override {
     Partition* found = manager.find(partition);
@@ -274,24 +274,24 @@ Partition* ReplicaManager::after(const TopicPartition& partition) noexcept {
 
 // --- appends ---------------------------------------------------------------------------------------------------------
 
-bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, const AppendParams& params,
+bool ReplicaManager::append(const TopicPartition& topicPartition, const Buffer& batches, const AppendParams& params,
                             AppendCallback done) {
-  return append(where, batches, params, nullptr, std::move(done));
+  return append(topicPartition, batches, params, nullptr, std::move(done));
 }
 
-bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, const AppendParams& params,
+bool ReplicaManager::append(const TopicPartition& topicPartition, const Buffer& batches, const AppendParams& params,
                             log::BatchValidation* checked, AppendCallback done) {
   if (params.requiredAcks < -1 || params.requiredAcks > 1) {
     done({.error = Error(ErrorCode::InvalidRequiredAcks, fmt::format("acks={}", params.requiredAcks))});
     return true;
   }
-  Partition* partition = find(where);
+  Partition* partition = find(topicPartition);
   if (partition == nullptr) {
-    done({.error = Error(whyMissing(where), where.toString())});
+    done({.error = Error(whyMissing(topicPartition), topicPartition.toString())});
     return true;
   }
   if (!params.topicId.isZero() && params.topicId != partition->topicId()) {
-    done({.error = Error(ErrorCode::UnknownTopicId, where.toString())});
+    done({.error = Error(ErrorCode::UnknownTopicId, topicPartition.toString())});
     return true;
   }
   if (Error flushError = flushFailure(*partition)) {  // otherwise each retry would store the batch again
@@ -323,8 +323,8 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
     done(std::move(result));
   } else {
     const std::int64_t rank = result.lastOffset;
-    auto waiting =
-        std::make_unique<DelayedProduce>(*this, where, params.requiredAcks, std::move(result), std::move(done));
+    auto waiting = std::make_unique<DelayedProduce>(*this, topicPartition, params.requiredAcks, std::move(result),
+                                                    std::move(done));
     if (!waiting->tryComplete()) {
       purgatory_.add(purgatory_.newId(), std::move(waiting), {appendKey(*partition, params.requiredAcks)},
                      loop_.now() + params.timeout, rank);
@@ -333,7 +333,7 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
   }
   // The producer's callback ran first and may have changed anything, so look the partition up again.
   if (stored != 0)
-    if (Partition* current = find(where)) onAppended(*current, stored);
+    if (Partition* current = find(topicPartition)) onAppended(*current, stored);
   return true;
 }
 
@@ -343,8 +343,8 @@ void ReplicaManager::onAppended(Partition& partition, std::uint64_t bytes) {
   scheduleFlush(partition);
   if (appended_.empty()) {
     (void)loop_.post(lifetime_.guard([this] {
-      for (const auto& [where, sum] : std::exchange(appended_, {}))
-        if (Partition* current = find(where)) tryCompleteDelayed(*current, sum);
+      for (const auto& [topicPartition, sum] : std::exchange(appended_, {}))
+        if (Partition* current = find(topicPartition)) tryCompleteDelayed(*current, sum);
     }));
   }
   appended_[partition.topicPartition()] += bytes;
@@ -409,7 +409,7 @@ struct ReplicaManager::FetchReadTask {
     manager->respondOrDelay(std::move(fetch));
     return false;
   }
-  void postponed() { manager->reading_.emplace(fetch->id(), fetch.get()); }
+  void onPostponed() { manager->reading_.emplace(fetch->id(), fetch.get()); }
 };
 
 Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<FetchPartition> wanted, FetchCallback done,
@@ -515,10 +515,10 @@ bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& curso
 }
 
 void ReplicaManager::wakeAfterFollowers() {
-  for (const TopicPartition& where : std::exchange(startMoved_, {}))
-    if (Partition* partition = find(where)) tryCompleteDelayed(*partition);
-  for (const TopicPartition& where : std::exchange(wokenByFollowers_, {})) {
-    Partition* partition = find(where);
+  for (const TopicPartition& topicPartition : std::exchange(startMoved_, {}))
+    if (Partition* partition = find(topicPartition)) tryCompleteDelayed(*partition);
+  for (const TopicPartition& topicPartition : std::exchange(wokenByFollowers_, {})) {
+    Partition* partition = find(topicPartition);
     if (partition == nullptr) continue;
     const bool hasAdvanced = partition->updateHighWatermark();
     if (hasAdvanced) tryCompleteDelayed(*partition);
@@ -527,14 +527,14 @@ void ReplicaManager::wakeAfterFollowers() {
 
 // --- offsets ---------------------------------------------------------------------------------------------------------
 
-Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std::int64_t timestamp,
+Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& topicPartition, std::int64_t timestamp,
                                                 std::optional<IsolationLevel> isolation,
                                                 std::optional<std::int32_t> leaderEpoch, bool acceptsFollower) {
-  Partition* partition = find(where);
-  if (partition == nullptr) return fail(whyMissing(where), where.toString());
+  Partition* partition = find(topicPartition);
+  if (partition == nullptr) return fail(whyMissing(topicPartition), topicPartition.toString());
   const ErrorCode error = partition->checkLeader(leaderEpoch);
   if (error != ErrorCode::None && !(error == ErrorCode::NotLeaderOrFollower && acceptsFollower))
-    return fail(error, where.toString());
+    return fail(error, topicPartition.toString());
   log::PartitionLog& log = partition->log();
   const std::int64_t fetchable = lastFetchableOffset(log, isolation);
   // After an election, the high watermark may be below one that clients have seen. Report no end offset until it
@@ -542,7 +542,7 @@ Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std
   const bool endUnknown = isolation && log.highWatermark() < partition->epochStartOffset();
   switch (timestamp) {
     case protocol::kLatestTimestamp:
-      if (endUnknown) return fail(ErrorCode::OffsetNotAvailable, where.toString());
+      if (endUnknown) return fail(ErrorCode::OffsetNotAvailable, topicPartition.toString());
       return ListedOffset{
           .timestamp = -1, .offset = fetchable, .leaderEpoch = partition->leaderEpoch(), .unopened = {}};
     case protocol::kEarliestTimestamp:
@@ -564,82 +564,83 @@ Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std
                         .offset = found->offset,
                         .leaderEpoch = found->leaderEpoch,
                         .unopened = found->unopened};
-  if (endUnknown) return fail(ErrorCode::OffsetNotAvailable, where.toString());
+  if (endUnknown) return fail(ErrorCode::OffsetNotAvailable, topicPartition.toString());
   return ListedOffset{};
 }
 
-Result<EpochEndOffset> ReplicaManager::epochEndOffset(const TopicPartition& where,
+Result<EpochEndOffset> ReplicaManager::epochEndOffset(const TopicPartition& topicPartition,
                                                       std::optional<std::int32_t> currentLeaderEpoch,
                                                       std::int32_t leaderEpoch) {
-  Partition* partition = find(where);
-  if (partition == nullptr) return fail(whyMissing(where), where.toString());
+  Partition* partition = find(topicPartition);
+  if (partition == nullptr) return fail(whyMissing(topicPartition), topicPartition.toString());
   if (const ErrorCode error = partition->checkLeader(currentLeaderEpoch); error != ErrorCode::None)
-    return fail(error, where.toString());
+    return fail(error, topicPartition.toString());
   const log::EpochEntry end = partition->log().leaderEpochs().endOffsetFor(leaderEpoch, partition->logEndOffset());
   return EpochEndOffset{end.epoch, end.startOffset};
 }
 
-Result<std::int64_t> ReplicaManager::deleteRecords(const TopicPartition& where, std::int64_t offset) {
-  Partition* partition = find(where);
-  if (partition == nullptr) return fail(whyMissing(where), where.toString());
+Result<std::int64_t> ReplicaManager::deleteRecords(const TopicPartition& topicPartition, std::int64_t offset) {
+  Partition* partition = find(topicPartition);
+  if (partition == nullptr) return fail(whyMissing(topicPartition), topicPartition.toString());
   KLAMM_TRY_ASSIGN(const std::int64_t start, partition->deleteRecordsBefore(offset));
   tryCompleteDelayed(*partition, kBytesToWakeAnyFetch);
   return start;
 }
 
-void ReplicaManager::awaitLowWatermark(const TopicPartition& where, std::int64_t offset, Millis timeout,
+void ReplicaManager::awaitLowWatermark(const TopicPartition& topicPartition, std::int64_t offset, Millis timeout,
                                        InlineFunction<void(ErrorCode), 64> done) {
-  auto waiting = std::make_unique<DelayedDeleteRecords>(*this, where, offset, std::move(done));
+  auto waiting = std::make_unique<DelayedDeleteRecords>(*this, topicPartition, offset, std::move(done));
   if (waiting->tryComplete()) return;
-  purgatory_.add(purgatory_.newId(), std::move(waiting), {find(where)}, loop_.now() + timeout);
+  purgatory_.add(purgatory_.newId(), std::move(waiting), {find(topicPartition)}, loop_.now() + timeout);
   scheduleExpiration();
 }
 
 // --- flushes ---------------------------------------------------------------------------------------------------------
 
-void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done done) {
-  Partition* partition = find(where);
+void ReplicaManager::flush(const TopicPartition& topicPartition, FlushScheduler::Done done) {
+  Partition* partition = find(topicPartition);
   if (partition == nullptr) {
-    done(fail(whyMissing(where), where.toString()));
+    done(fail(whyMissing(topicPartition), topicPartition.toString()));
     return;
   }
   log::PartitionLog& log = partition->log();
   if (log.failure()) {
-    finishFlush(where, fail(log.failure()), std::move(done));
+    finishFlush(topicPartition, fail(log.failure()), std::move(done));
     return;
   }
   std::optional<log::FlushJob> job = log.prepareFlush();
   if ((job ? job->recordsUpTo : log.syncedEndOffset()) < log.logEndOffset()) {
-    finishFlush(where, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
+    finishFlush(topicPartition, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
                 std::move(done));
     return;
   }
   if (!job) {
-    finishFlush(where, {}, std::move(done));
+    finishFlush(topicPartition, {}, std::move(done));
     return;
   }
   // The partition's directory may be new, and no checkpoint may have synced its parent yet.
-  if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(where)->path);
+  if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(topicPartition)->path);
   struct PendingFlush {
     TopicPartition partition;
     log::FlushJob job;
     FlushScheduler::Done done;
   };
-  auto pending = std::make_shared<PendingFlush>(PendingFlush{where, *std::move(job), std::move(done)});
+  auto pending = std::make_shared<PendingFlush>(PendingFlush{topicPartition, *std::move(job), std::move(done)});
   const auto sync = [pending] {
     pending->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
     return pending->job.run();
   };
   worker_.run(sync, lifetime_.guard([this, pending](const Status& outcome) {
     Partition* current = find(pending->partition);
-    if (outcome && current != nullptr) current->log().flushed(pending->job);
+    if (outcome && current != nullptr) current->log().onFlushed(pending->job);
     finishFlush(pending->partition, outcome, std::move(pending->done));
   }));
 }
 
-void ReplicaManager::finishFlush(const TopicPartition& where, const Status& outcome, FlushScheduler::Done done) {
+void ReplicaManager::finishFlush(const TopicPartition& topicPartition, const Status& outcome,
+                                 FlushScheduler::Done done) {
   done(outcome);
-  Partition* partition = find(where);
+  Partition* partition = find(topicPartition);
   if (partition == nullptr) return;
   partition->updateHighWatermark();
   tryCompleteDelayed(*partition);

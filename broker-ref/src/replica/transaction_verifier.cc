@@ -29,23 +29,23 @@ TransactionVerifier::TransactionVerifier(Options options, ReplicaManager& replic
         dispatch();
       }) {}
 
-bool TransactionVerifier::isOpen(const TopicPartition& where, std::int64_t producerId, std::int16_t epoch) {
-  Partition* partition = replicas_.find(where);
+bool TransactionVerifier::isOpen(const TopicPartition& topicPartition, std::int64_t producerId, std::int16_t epoch) {
+  Partition* partition = replicas_.find(topicPartition);
   return partition != nullptr && partition->log().producers().hasOpenTransaction(producerId, epoch);
 }
 
-void TransactionVerifier::verify(const std::string& transactionalId, const Writer& writer, const TopicPartition& where,
-                                 std::int32_t sequence, Done done) {
-  Partition* partition = replicas_.find(where);
+void TransactionVerifier::verify(const std::string& transactionalId, const Writer& writer,
+                                 const TopicPartition& topicPartition, std::int32_t sequence, Done done) {
+  Partition* partition = replicas_.find(topicPartition);
   if (partition == nullptr) {
-    done(replicas_.whyMissing(where), 0);
+    done(replicas_.whyMissing(topicPartition), 0);
     return;
   }
   if (!partition->isLeader() || isClosed_) {
     done(ErrorCode::NotLeaderOrFollower, 0);
     return;
   }
-  if (isOpen(where, writer.producerId, writer.producerEpoch)) {
+  if (isOpen(topicPartition, writer.producerId, writer.producerEpoch)) {
     done(ErrorCode::None, 0);
     return;
   }
@@ -60,7 +60,7 @@ void TransactionVerifier::verify(const std::string& transactionalId, const Write
   std::list<PendingVerification>& queue = waiting_[transactionalId];
   if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerVerification)
     queue.push_back({.writer = writer, .writes = {}, .retryUntil = loop_.now() + options_.retryFor});
-  queue.back().writes.push_back({where, guard, std::move(done)});
+  queue.back().writes.push_back({topicPartition, guard, std::move(done)});
   dispatcher_.post();
 }
 

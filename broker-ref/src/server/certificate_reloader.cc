@@ -34,8 +34,8 @@ template <class Map>
   return settings;
 }
 
-[[nodiscard]] tl::unexpected<Error> refuseStores(std::string_view listener, std::string_view why) {
-  return fail(ErrorCode::InvalidRequest, fmt::format("listener {}: {}", shortened(listener), why));
+[[nodiscard]] tl::unexpected<Error> refuseStores(std::string_view listener, std::string_view reason) {
+  return fail(ErrorCode::InvalidRequest, fmt::format("listener {}: {}", shortened(listener), reason));
 }
 
 /// Opening a pipe would block the loop.

@@ -93,7 +93,7 @@ class ClientConnection::Target final : public FrameTarget {
     if (owner == nullptr || hasAdmitted_) return;
     hasAdmitted_ = true;
     if (queueEntry_ == nullptr) queueEntry_ = &owner->queued_.emplace_back();
-    owner->requestDone();
+    owner->onRequestDone();
   }
 
   void throttle(Millis time) override {
@@ -122,7 +122,7 @@ class ClientConnection::Target final : public FrameTarget {
         *queueEntry = std::move(frame);
         owner->sendQueuedSoon();
       }
-      if (isCurrentRequest) owner->requestDone();
+      if (isCurrentRequest) owner->onRequestDone();
     };
     if (loop_.runsHere()) {
       finished();
@@ -138,7 +138,7 @@ class ClientConnection::Target final : public FrameTarget {
         {.time = time, .requestBytes = requestBytes_, .responseBytes = responseBytes, .errors = std::move(errors)});
   }
 
-  void logRequest(const char* how) const {
+  void logRequest(const char* outcome) const {
     if (!requests_.enabled(LogLevel::Info)) return;
     const double took = std::chrono::duration<double, std::milli>(loop_.now() - context_.received).count();
     requests_.info("request {}({}) v{} client={} from={}{} took={:.3f}ms{}", protocol::apiInfo(context_.api).name,
@@ -147,7 +147,7 @@ class ClientConnection::Target final : public FrameTarget {
                    context_.principal == Principal()
                        ? ""
                        : fmt::format(" principal={}:{}", context_.principal.type, context_.principal.name),
-                   took, how);
+                   took, outcome);
   }
 
   std::weak_ptr<ClientConnection> owner_;
@@ -281,7 +281,7 @@ bool ClientConnection::authenticate(net::Connection& connection, const Buffer& f
   }
   enter(connection, sasl_->isLoggedIn() ? Stage::Ready : Stage::Authenticating);
   if (!verdict.response.empty()) (void)connection.send(std::move(verdict.response));
-  requestDone();
+  onRequestDone();
   return true;
 }
 
@@ -349,7 +349,7 @@ void ClientConnection::sendPrivateResponse(const Result<BufferChain>& frame) {
     return;
   }
   (void)connection->send(*frame);
-  requestDone();
+  onRequestDone();
 }
 
 /// KIP-511: tells a newer client which versions it may use.
@@ -362,7 +362,7 @@ void ClientConnection::rejectApiVersions(net::Connection& connection, const prot
   }
   countUnhandled(request.api->key, ErrorCode::UnsupportedVersion, frame->size());
   (void)connection.send(*frame);
-  requestDone();
+  onRequestDone();
 }
 
 void ClientConnection::countUnhandled(protocol::ApiKey api, ErrorCode error, std::uint64_t responseBytes) const {
@@ -401,7 +401,7 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
   return context;
 }
 
-void ClientConnection::requestDone() {
+void ClientConnection::onRequestDone() {
   busy_ = false;
   clientEnded_ = {};
   continueReading();

@@ -76,7 +76,7 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   [[nodiscard]] RequestContext contextOf(const net::Connection& connection,
                                          const protocol::RequestFrame& request) const;
   /// Resumes reading after the response to the current request.
-  void requestDone();
+  void onRequestDone();
   void sendQueuedSoon();
   void sendQueued();
   void endTurn();

@@ -22,11 +22,11 @@ class Deferred {
       work_();
     }));
   }
-  /// Runs the function at `when`, unless its timer is already set to an earlier time.
-  void runBy(TimePoint when) {
-    if (timer_.isSet() && due_ <= when) return;
-    due_ = when;
-    timer_.setAt(when);
+  /// Runs the function at `deadline`, unless its timer is already set to an earlier time.
+  void runBy(TimePoint deadline) {
+    if (timer_.isSet() && due_ <= deadline) return;
+    due_ = deadline;
+    timer_.setAt(deadline);
   }
   void cancelTimer() { timer_.cancel(); }
 

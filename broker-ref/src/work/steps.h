@@ -78,7 +78,7 @@ class [[nodiscard]] Steps {
     return false;
   }
   /// Called by TimeSlicer.
-  void postponed() noexcept { isPostponed_ = true; }
+  void onPostponed() noexcept { isPostponed_ = true; }
 
  private:
   using Handle = std::coroutine_handle<promise_type>;

@@ -40,7 +40,7 @@ class TimeSlicer {
   TimeSlicer& operator=(const TimeSlicer&) = delete;
 
   /// Calls `step` until it returns false. If it outlasts the first slice, it is moved to a queue and continues after
-  /// run() returns. Its postponed() member, if any, is called after the move.
+  /// run() returns. Its onPostponed() member, if any, is called after the move.
   template <class Step>
   void run(Step step) {
     if (!step()) return;
@@ -70,7 +70,7 @@ class TimeSlicer {
   template <class Step>
   struct QueuedWork final : Work {
     explicit QueuedWork(Step&& moved) : nextStep(std::move(moved)) {
-      if constexpr (requires { nextStep.postponed(); }) nextStep.postponed();
+      if constexpr (requires { nextStep.onPostponed(); }) nextStep.onPostponed();
     }
     bool step() override { return nextStep(); }
     Step nextStep;

@@ -17,9 +17,9 @@ class Timer {
   Timer& operator=(const Timer&) = delete;
 
   /// Replaces any earlier deadline.
-  void setAt(TimePoint when) {
+  void setAt(TimePoint deadline) {
     cancel();
-    id_ = loop_.schedule(when, [this] {
+    id_ = loop_.schedule(deadline, [this] {
       id_ = 0;
       due_();
     });

@@ -233,7 +233,7 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
       if (node)
         self->send(*node);
       else
-        self->failed(client::kAnyNode, node.error());
+        self->onFailed(client::kAnyNode, node.error());
     });
   }
   void send(NodeId node) {
@@ -259,16 +259,16 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
     return request;
   }
   void onResponse(NodeId node, Result<Response> response) {
-    if (!response) return failed(node, response.error());
+    if (!response) return onFailed(node, response.error());
     if constexpr (HasBrokerTimeout<Request>) {  // the broker had only a part of the call's time
       if (router_.client().loop().now() - sentAt_ >= brokerTimeout_ && hasTimedOut(*response))
-        return failed(node, Error(ErrorCode::RequestTimedOut, "the broker did not finish in time"));
+        return onFailed(node, Error(ErrorCode::RequestTimedOut, "the broker did not finish in time"));
     }
-    if (const Error error = spec_.retriableError(*response)) return failed(node, error);
+    if (const Error error = spec_.retriableError(*response)) return onFailed(node, error);
     router_.report(spec_.name, node, {}, failingSince_);
     spec_.done(std::move(response));
   }
-  void failed(NodeId node, const Error& error) {
+  void onFailed(NodeId node, const Error& error) {
     if (spec_.route.kind == Route::Kind::Address) return giveUp(error);
     client::Client& client = router_.client();
     // A health check of one broker must be able to fail quickly.

@@ -136,7 +136,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     };
     spec.done = [self = shared_from_this(), before = cursor](Result<DescribeTopicPartitionsResponse> response) {
       if (!response) {
-        self->failed(response.error());
+        self->onFailed(response.error());
         return;
       }
       self->take(*response);
@@ -150,7 +150,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
       const bool forward = !before || std::tie(next.topicName, next.partitionIndex) >
                                           std::tie(before->topicName, before->partitionIndex);
       if (!forward) {
-        self->failed(Error(ErrorCode::MalformedResponse, "describing topics: the broker's cursor does not advance"));
+        self->onFailed(Error(ErrorCode::MalformedResponse, "describing topics: the broker's cursor does not advance"));
         return;
       }
       self->page(std::move(next));
@@ -179,7 +179,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
         collector_->set(name, std::move(topic.value));
     }
   }
-  void failed(const Error& error) {
+  void onFailed(const Error& error) {
     if (error.code() != ErrorCode::UnsupportedVersion) {
       collector_->failRest(error);
       return;

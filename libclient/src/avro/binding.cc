@@ -49,7 +49,7 @@ std::size_t positionOf(const Node& node, std::string_view member) {
 
 FastPath fastPathOf(const Binding& binding) {
   using Kind = Shape::Kind;
-  const auto when = [&](Kind kind, FastPath fastPath, bool holds = true) {
+  const auto pathIf = [&](Kind kind, FastPath fastPath, bool holds = true) {
     return binding.kind == kind && holds ? fastPath : FastPath::None;
   };
   const Shape& shape = *binding.shape;
@@ -59,23 +59,24 @@ FastPath fastPathOf(const Binding& binding) {
   };
   switch (binding.node->type) {
     case AvroType::Null:
-      return when(Kind::Null, FastPath::Null);
+      return pathIf(Kind::Null, FastPath::Null);
     case AvroType::Boolean:
-      return when(Kind::Bool, FastPath::Bool);
+      return pathIf(Kind::Bool, FastPath::Bool);
     case AvroType::Int:
-      return when(Kind::Integer, FastPath::Int, shape.isSigned && shape.size == 4);
+      return pathIf(Kind::Integer, FastPath::Int, shape.isSigned && shape.size == 4);
     case AvroType::Long:
-      return when(Kind::Integer, FastPath::Long, shape.isSigned && shape.size == 8);
+      return pathIf(Kind::Integer, FastPath::Long, shape.isSigned && shape.size == 8);
     case AvroType::Float:
-      return when(Kind::Float, FastPath::Float);
+      return pathIf(Kind::Float, FastPath::Float);
     case AvroType::Double:
-      return when(Kind::Double, FastPath::Double);
+      return pathIf(Kind::Double, FastPath::Double);
     case AvroType::String:
-      return when(Kind::String, FastPath::String);
+      return pathIf(Kind::String, FastPath::String);
     case AvroType::Enum:
-      return when(Kind::Enum, FastPath::Ordinal, shape.size == 4 && std::all_of(links.begin(), links.end(), isOrdinal));
+      return pathIf(Kind::Enum, FastPath::Ordinal,
+                    shape.size == 4 && std::all_of(links.begin(), links.end(), isOrdinal));
     case AvroType::Union:
-      return when(Kind::Choice, FastPath::Choice);
+      return pathIf(Kind::Choice, FastPath::Choice);
     default:
       return FastPath::None;
   }

@@ -62,8 +62,8 @@ class ConfigProvider {
       const auto found = entries.find(fmt::format("config.providers.{}.{}", name, suffix));
       return found == entries.end() ? std::string() : std::string(trimmed(found->second));
     };
-    const auto refuse = [&](const std::string& why) {
-      return fail(ErrorCode::InvalidConfig, fmt::format("config.providers.{}.{}", name, why));
+    const auto refuse = [&](const std::string& reason) {
+      return fail(ErrorCode::InvalidConfig, fmt::format("config.providers.{}.{}", name, reason));
     };
     const std::string package = "org.apache.kafka.common.config.provider.";
     const std::string type = setting("class");

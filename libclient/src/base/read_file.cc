@@ -14,7 +14,9 @@ namespace klamm {
 // Not an ifstream: libc++ reports a failed read, such as that of a directory, as the end of the file.
 Result<std::string> readFile(const std::string& path, ErrorCode code, std::size_t maxMiB) {
   const detail::CancellationGuard noCancel;
-  const auto refuse = [&](const std::string& why) { return fail(code, fmt::format("cannot read {}: {}", path, why)); };
+  const auto refuse = [&](const std::string& reason) {
+    return fail(code, fmt::format("cannot read {}: {}", path, reason));
+  };
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return refuse(std::generic_category().message(errno));
   const std::unique_ptr<const int, void (*)(const int*)> closer(&file, [](const int* open) { ::close(*open); });

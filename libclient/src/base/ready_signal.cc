@@ -31,14 +31,14 @@ class ReadySignal::Timer {
   [[nodiscard]] bool isCurrent() const noexcept { return owningProcess_.isCurrent(); }
   [[nodiscard]] int descriptor() const noexcept { return ready_.descriptor(); }
 
-  void set(TimePoint when) noexcept {
+  void set(TimePoint readyTime) noexcept {
     if (!isCurrent()) return;
     const int before = errno;
     const detail::CancellationGuard noCancel;
     const WithoutSignals blocked;  // a handler that called set() would wait for the lock forever
     lock();
     ready_.consume();
-    due_ = when;
+    due_ = readyTime;
     if (signalIfDue() != kNever) changed_.signal();
     isLocked_ = false;
     errno = before;
@@ -100,17 +100,17 @@ ReadySignal::~ReadySignal() {
     static_cast<void>(timer_.release());  // a forked child has no thread to join
 }
 
-void ReadySignal::readyAt(TimePoint when) noexcept {
+void ReadySignal::setReadyAt(TimePoint readyTime) noexcept {
   if (Simulation* simulation = Simulation::current()) [[unlikely]] {
-    simulatedAt_ = when;
+    simulatedAt_ = readyTime;
     simulation->wake(this);
     return;
   }
   if (timer_) {
-    timer_->set(when);
+    timer_->set(readyTime);
     return;
   }
-  const Duration time = when == kNever ? Duration::zero() : std::max(when.time_since_epoch(), Duration(1));
+  const Duration time = readyTime == kNever ? Duration::zero() : std::max(readyTime.time_since_epoch(), Duration(1));
   platform::setTimerDescriptor(descriptor_, time);
 }
 

@@ -23,7 +23,7 @@ class ReadySignal {
   ReadySignal& operator=(const ReadySignal&) = delete;
 
   [[nodiscard]] int descriptor() const noexcept { return descriptor_; }
-  void readyAt(TimePoint when) noexcept;
+  void setReadyAt(TimePoint readyTime) noexcept;
   /// Stands in for watching the descriptor, which does not exist in virtual time. Returns false at the deadline.
   [[nodiscard]] bool waitInSimulation(TimePoint deadline) const noexcept;
 

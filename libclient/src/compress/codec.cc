@@ -51,9 +51,9 @@ CompressionLevels compressionLevels(CompressionType type) noexcept {
   return kRows[static_cast<std::size_t>(type)].levels;
 }
 
-Status compress(Compression how, BytesView input, std::vector<std::byte>& out) {
-  const int level = how.level.value_or(compressionLevels(how.type).byDefault);
-  switch (how.type) {
+Status compress(Compression compression, BytesView input, std::vector<std::byte>& out) {
+  const int level = compression.level.value_or(compressionLevels(compression.type).byDefault);
+  switch (compression.type) {
     case CompressionType::None:
       out.insert(out.end(), input.begin(), input.end());
       return {};

@@ -40,7 +40,7 @@ struct Compression {
 /// Appends the compressed form of `input` to `out`, as one stream in the framing that Kafka's Java client writes
 /// (gzip member; snappy-java's blocks of 32 KiB; LZ4 frame of independent 64 KiB blocks without checksums; zstd frame).
 /// Contexts are kept per thread. Threading: any thread.
-[[nodiscard]] Status compress(Compression how, BytesView input, std::vector<std::byte>& out);
+[[nodiscard]] Status compress(Compression compression, BytesView input, std::vector<std::byte>& out);
 
 /// Decompresses all of `input`. Fails with CorruptMessage if it is truncated, damaged or has trailing bytes. Fails with
 /// MessageTooLarge as soon as the output exceeds `limit`. A size declared in the input is only a hint. Concatenated

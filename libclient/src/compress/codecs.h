@@ -9,8 +9,8 @@ namespace klamm::compress::detail {
 /// The piece size for streams, and the initial growth step for one-shot decompression.
 inline constexpr std::size_t kPieceSize = 64 * 1024;
 
-[[nodiscard]] inline tl::unexpected<Error> corrupt(CompressionType type, std::string_view what) {
-  return fail(ErrorCode::CorruptMessage, std::string(compressionName(type)).append(": ").append(what));
+[[nodiscard]] inline tl::unexpected<Error> corrupt(CompressionType type, std::string_view problem) {
+  return fail(ErrorCode::CorruptMessage, std::string(compressionName(type)).append(": ").append(problem));
 }
 [[nodiscard]] inline tl::unexpected<Error> overLimit(CompressionType type, std::size_t limit) {
   return fail(ErrorCode::MessageTooLarge, std::string(compressionName(type))
@@ -27,7 +27,7 @@ class OutputBuffer {
 
   [[nodiscard]] std::byte* end() noexcept { return memory_.get() + size_; }
   [[nodiscard]] std::size_t room() const noexcept { return capacity_ - size_; }
-  void added(std::size_t bytes) noexcept {
+  void advance(std::size_t bytes) noexcept {
     KLAMM_CHECK(bytes <= room());
     size_ += bytes;
   }
@@ -48,14 +48,14 @@ template <class Frames>
 Result<Buffer> drain(CompressionType type, Frames& frames, OutputBuffer output, std::size_t limit) {
   for (;;) {
     KLAMM_TRY_ASSIGN(const std::size_t filled, frames.read(output.end(), output.room()));
-    output.added(filled);
+    output.advance(filled);
     if (frames.atEnd()) break;
     std::byte beyond{};  // probe before growing: often only the frame's end marker remains
     KLAMM_TRY_ASSIGN(const std::size_t more, frames.read(&beyond, 1));
     if (more == 0) break;
     if (!output.grow()) return overLimit(type, limit);
     *output.end() = beyond;
-    output.added(1);
+    output.advance(1);
   }
   return std::move(output).finish();
 }

@@ -162,7 +162,7 @@ Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
     }
     if (result != LIBDEFLATE_SUCCESS || !isHeaderIntact(input))
       return corrupt(kGzip, "the stream is damaged or truncated");
-    output.added(written);
+    output.advance(written);
     input = input.subspan(read);
   }
   return std::move(output).finish();
@@ -218,7 +218,7 @@ Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
       if (!output.grow()) return overLimit(kGzip, limit);
     }
     std::memcpy(output.end(), piece.data(), piece.size());
-    output.added(piece.size());
+    output.advance(piece.size());
   }
 }
 

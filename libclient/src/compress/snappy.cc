@@ -130,7 +130,7 @@ Result<Buffer> decompressSnappy(BytesView input, std::size_t limit) {
     KLAMM_TRY_ASSIGN(const std::size_t size, contentSize(block));
     if (!snappy::RawUncompress(chars(block), block.size(), reinterpret_cast<char*>(output.end())))
       return corrupt(kSnappy, "a block is damaged");
-    output.added(size);
+    output.advance(size);
   }
   return std::move(output).finish();
 }

@@ -154,10 +154,10 @@ void AsioLoop::runTaken() {
   next_ = 0;
 }
 
-TimerId AsioLoop::schedule(TimePoint when, Task task) {
+TimerId AsioLoop::schedule(TimePoint deadline, Task task) {
   const TimerId id = ++lastTimer_;
-  timesById_.emplace(id, when);
-  timers_.emplace(std::pair(when, id), std::move(task));
+  timesById_.emplace(id, deadline);
+  timers_.emplace(std::pair(deadline, id), std::move(task));
   try {
     armTimer();
   } catch (...) {  // a wait for other timers may be cancelled already, and the caller may carry on
@@ -187,17 +187,17 @@ void AsioLoop::cancel(TimerId timer) {
 void AsioLoop::armTimer() {
   auto& [first, second] = reactor_->timers;
   if (timers_.empty()) return;
-  const TimePoint when = timers_.begin()->first.first;
-  if (when >= std::min(first.armedFor, second.armedFor)) return;
+  const TimePoint deadline = timers_.begin()->first.first;
+  if (deadline >= std::min(first.armedFor, second.armedFor)) return;
   Reactor::Timer& later = first.armedFor >= second.armedFor ? first : second;
   later.armedFor = TimePoint::max();
-  later.timer.expires_at(when);  // this cancels its current wait
+  later.timer.expires_at(deadline);  // this cancels its current wait
   later.timer.async_wait([this, &later](const asio::error_code& error) {
     if (error) return;  // it was rearmed
     later.armedFor = TimePoint::max();
     runTimers();
   });
-  later.armedFor = when;
+  later.armedFor = deadline;
 }
 
 void AsioLoop::runTimers() {

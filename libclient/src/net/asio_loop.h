@@ -26,7 +26,7 @@ class AsioLoop final : public Loop {
   void run() override;
   void stop() override;
   bool post(Task task) override;
-  TimerId schedule(TimePoint when, Task task) override;
+  TimerId schedule(TimePoint deadline, Task task) override;
   void cancel(TimerId timer) override;
   [[nodiscard]] bool runsHere() const noexcept override;
   [[nodiscard]] const Clock& clock() const noexcept override { return clock_; }

@@ -22,13 +22,13 @@ DelayedPost::DelayedPost(Loop& loop, std::function<void()> task) : loop_(loop), 
 
 DelayedPost::~DelayedPost() = default;
 
-void DelayedPost::postBy(TimePoint when) {
-  if (timer_ == nullptr || when <= loop_.now()) {
+void DelayedPost::postBy(TimePoint deadline) {
+  if (timer_ == nullptr || deadline <= loop_.now()) {
     loop_.post([this] { task_(); });
     return;
   }
   const MutexLock lock(timer_->mutex);
-  timer_->timer.expires_at(when);  // a pending wait ends now, and runs the task too
+  timer_->timer.expires_at(deadline);  // a pending wait ends now, and runs the task too
   timer_->timer.async_wait([this](const asio::error_code&) { task_(); });
 }
 

@@ -19,8 +19,8 @@ class DelayedPost {
   DelayedPost(const DelayedPost&) = delete;
   DelayedPost& operator=(const DelayedPost&) = delete;
 
-  /// Runs the task at `when` or sooner. It runs at once if an earlier call is still pending, or in a simulation.
-  void postBy(TimePoint when);
+  /// Runs the task at `deadline` or sooner. It runs at once if an earlier call is still pending, or in a simulation.
+  void postBy(TimePoint deadline);
 
  private:
   struct Timer;

@@ -41,7 +41,7 @@ std::span<std::byte> FrameReader::room() {
   return {chunk_.get() + end_, capacity_ - end_};
 }
 
-void FrameReader::received(std::size_t count) {
+void FrameReader::onReceived(std::size_t count) {
   if (largeLength_ != 0) {
     largeFilled_ += count;
     KLAMM_CHECK(largeFilled_ <= large_.capacity);

@@ -40,7 +40,7 @@ class FrameReader {
   /// Returns the buffer for the next read. It is empty only if full().
   [[nodiscard]] std::span<std::byte> room();
   /// Records that `count` bytes were written to the start of room().
-  void received(std::size_t count);
+  void onReceived(std::size_t count);
   /// Returns the next complete frame, if any. A negative, zero or oversized length is an unrecoverable error.
   [[nodiscard]] Result<std::optional<Buffer>> next();
   /// Disables the check for a TLS record at the start of the stream, for input that is already decrypted.

@@ -42,17 +42,17 @@ bool bindAndListen(int socket, const SocketAddress& address, int backlog) {
 
 /// Without a backlog, the socket is only bound.
 Result<int> openSocket(const SocketAddress& address, std::optional<int> backlog) {
-  const auto why = [&address](const char* what) {
+  const auto systemFailure = [&address](const char* operation) {
     return fail(ErrorCode::IoFailed,
-                fmt::format("cannot {} {}: {}", what, address.toEndpoint().toString(), std::strerror(errno)));
+                fmt::format("cannot {} {}: {}", operation, address.toEndpoint().toString(), std::strerror(errno)));
   };
   const int socket = platform::openSocket(address.family());
-  if (socket < 0) return why("create a socket for");
+  if (socket < 0) return systemFailure("create a socket for");
   const int on = 1;
   if (address.family() == AF_INET6) (void)::setsockopt(socket, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
   const bool isBound = backlog ? bindAndListen(socket, address, *backlog) : bindExclusively(socket, address);
   if (!isBound) {
-    const auto error = why("listen on");
+    const auto error = systemFailure("listen on");
     ::close(socket);
     return error;
   }

@@ -29,8 +29,8 @@ class Loop {
   virtual void stop() = 0;
   /// Queues a task. A burst of posts wakes the loop once. If the loop has stopped, drops the task and returns false.
   virtual bool post(Task task) = 0;
-  /// Runs the task once, at or after `when`. Timers with the same time run in the order they were scheduled.
-  virtual TimerId schedule(TimePoint when, Task task) = 0;
+  /// Runs the task once, at or after `deadline`. Timers with the same time run in the order they were scheduled.
+  virtual TimerId schedule(TimePoint deadline, Task task) = 0;
   /// Prevents a timer from running. Ignores unknown and expired ids.
   virtual void cancel(TimerId timer) = 0;
   [[nodiscard]] virtual bool runsHere() const noexcept = 0;

@@ -76,7 +76,7 @@ void ProxyHandshake::send(std::string_view request, Awaited response) {
   awaited_ = response;
 }
 
-Status ProxyHandshake::received(char byte) {
+Status ProxyHandshake::onReceived(char byte) {
   ++receivedBytes_;
   if (receivedBytes_ > kMaxResponse)
     return proxyFailure(fmt::format("its response is longer than {} bytes", kMaxResponse));

@@ -31,9 +31,9 @@ class ProxyHandshake {
   [[nodiscard]] static Result<ProxyHandshake> start(Proxy proxy, Endpoint destination);
 
   [[nodiscard]] std::string_view toSend() const noexcept { return output_; }
-  void sent(std::size_t count) { output_.erase(0, count); }
+  void onSent(std::size_t count) { output_.erase(0, count); }
   /// Requires !isDone(). Do not call it again after a failure.
-  [[nodiscard]] Status received(char byte);
+  [[nodiscard]] Status onReceived(char byte);
   [[nodiscard]] bool isDone() const noexcept { return awaited_ == Awaited::Nothing; }
   /// Explains a proxy that stops here. `event` is "closed the connection", for example.
   [[nodiscard]] std::string stoppedText(std::string_view event) const;

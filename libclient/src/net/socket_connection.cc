@@ -49,11 +49,11 @@ Result<bool> exchangeWithProxy(ProxyHandshake& handshake, int socket) {
     message.msg_iov = &slice;
     message.msg_iovlen = 1;
     count = platform::sendSlices(socket, message, false);
-    if (count > 0) handshake.sent(static_cast<std::size_t>(count));
+    if (count > 0) handshake.onSent(static_cast<std::size_t>(count));
   } else {
     char byte = 0;
     count = ::recv(socket, &byte, 1, MSG_DONTWAIT);
-    if (count > 0) KLAMM_TRY(handshake.received(byte));
+    if (count > 0) KLAMM_TRY(handshake.onReceived(byte));
   }
   if (count > 0) return true;
   if (count < 0 && (errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR)) return false;
@@ -106,17 +106,17 @@ void SocketConnection::tryNextAddress() {
     ++nextAddress_;
     const int socket = platform::openSocket(address.family());
     if (socket < 0) {
-      attemptFailed(systemMessage(errno));
+      onAttemptFailed(systemMessage(errno));
       continue;
     }
     applyOptions(socket, options_.socket, address);
     if (::connect(socket, address.get(), address.length) != 0 && errno != EINPROGRESS) {
-      attemptFailed(systemMessage(errno));
+      onAttemptFailed(systemMessage(errno));
       ::close(socket);
       continue;
     }
     if (const Status taken = takeSocket(socket); !taken) {
-      attemptFailed(taken.error().context());
+      onAttemptFailed(taken.error().context());
       continue;
     }
     const TimePoint now = loop_.now();
@@ -139,16 +139,16 @@ void SocketConnection::failToConnect(ErrorCode code, const std::string& cause) {
   close(Error(code, code == ErrorCode::ResolveFailed ? cause : "connecting to " + cause));
 }
 
-void SocketConnection::abandonAttempt(const std::string& why) {
+void SocketConnection::abandonAttempt(const std::string& reason) {
   loop_.cancel(timer_);
-  attemptFailed(why);
+  onAttemptFailed(reason);
   releaseSocket();
   tryNextAddress();
 }
 
-void SocketConnection::attemptFailed(const std::string& why) {
-  attempts_ +=
-      fmt::format("{}{}: {}", attempts_.empty() ? "" : ", ", addresses_[nextAddress_ - 1].toEndpoint().toString(), why);
+void SocketConnection::onAttemptFailed(const std::string& reason) {
+  attempts_ += fmt::format("{}{}: {}", attempts_.empty() ? "" : ", ",
+                           addresses_[nextAddress_ - 1].toEndpoint().toString(), reason);
 }
 
 /// Called when a connecting socket becomes writable or fails.
@@ -196,7 +196,7 @@ void SocketConnection::open() {
   if (options_.tls)
     startHandshake();
   else
-    opened();
+    onOpened();
 }
 
 /// A client's handshake gets the remainder of its connect timeout.
@@ -233,7 +233,7 @@ void SocketConnection::startHandshake() {
 }
 
 /// Called when the connection is ready for frames.
-void SocketConnection::opened() {
+void SocketConnection::onOpened() {
   bool queued = false;
   {
     MutexLock lock(mutex_);
@@ -415,7 +415,7 @@ SocketConnection::ReadStatus SocketConnection::readTls() {
   if (open) {
     handshaking_ = false;
     loop_.cancel(handshakeTimer_);
-    opened();
+    onOpened();
   }
   return more ? ReadStatus::Filled : ReadStatus::Emptied;
 }
@@ -424,7 +424,7 @@ SocketConnection::ReadStatus SocketConnection::readPlain(int socket) {
   const auto room = reader_.room();
   const ssize_t count = ::recv(socket, room.data(), room.size(), MSG_DONTWAIT);
   if (count > 0) {
-    reader_.received(static_cast<std::size_t>(count));
+    reader_.onReceived(static_cast<std::size_t>(count));
     touch();
     return static_cast<std::size_t>(count) == room.size() ? ReadStatus::Filled : ReadStatus::Emptied;
   }

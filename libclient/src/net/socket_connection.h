@@ -102,16 +102,16 @@ class SocketConnection final : public Connection,
   [[nodiscard]] bool sentLocked() const KLAMM_REQUIRES(mutex_);
   void tryNextAddress();
   void finishConnect();
-  void attemptFailed(const std::string& why);
+  void onAttemptFailed(const std::string& reason);
   /// Gives up the current address, and tries the next.
-  void abandonAttempt(const std::string& why);
+  void abandonAttempt(const std::string& reason);
   void startTunnel(const Proxy& proxy);
   void continueTunnel();
   /// Closes the socket if it cannot be watched.
   [[nodiscard]] Status takeSocket(int socket);
   void releaseSocket() noexcept;
   void startHandshake();
-  void opened();
+  void onOpened();
   void readSome();
   void waitForMore();
   /// The result of a read: more data may be ready, the socket is probably empty, the peer has sent its last frame, or

@@ -49,7 +49,7 @@ Result<TlsStream::ReadResult> TlsStream::read(int socket, FrameReader& reader) {
     }
     result.bytes = static_cast<std::size_t>(count);
     result.more = result.bytes == cipher.size();
-    KLAMM_TRY(engine_->received({cipher.data(), result.bytes}));
+    KLAMM_TRY(engine_->onReceived({cipher.data(), result.bytes}));
   }
   if (engine_->established()) KLAMM_TRY(decrypt(reader));
   result.more =
@@ -72,7 +72,7 @@ Status TlsStream::decrypt(FrameReader& reader) {
     KLAMM_TRY_ASSIGN(const std::size_t count, engine_->read(reader.room()));
     KLAMM_TRY(checkWaiting());
     if (count == 0) return {};
-    reader.received(count);
+    reader.onReceived(count);
   }
   return {};
 }
@@ -104,7 +104,7 @@ Result<std::uint64_t> TlsStream::sendWaiting(int socket) {
       hasWriteFailed_ = true;
       break;
     }
-    engine_->sent(static_cast<std::size_t>(count));
+    engine_->onSent(static_cast<std::size_t>(count));
     total += static_cast<std::uint64_t>(count);
   }
   return total;

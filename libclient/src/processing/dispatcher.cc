@@ -16,10 +16,10 @@ namespace {
 constexpr Duration kWarningInterval = std::chrono::seconds(10);
 /// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
 std::string describeFailure(const PendingRecord& pending, const Outcome& outcome) {
-  const std::string how = outcome.verdict == detail::Verdict::Rejected
-                              ? "was rejected"
-                              : fmt::format("failed in attempt {}", pending.attempts);
-  return fmt::format("{} at offset {} {}: {}", pending.assignment->partition.toString(), pending.offset, how,
+  const std::string failureText = outcome.verdict == detail::Verdict::Rejected
+                                      ? "was rejected"
+                                      : fmt::format("failed in attempt {}", pending.attempts);
+  return fmt::format("{} at offset {} {}: {}", pending.assignment->partition.toString(), pending.offset, failureText,
                      outcome.message);
 }
 
@@ -63,7 +63,7 @@ void Dispatcher::wakeThreads() noexcept {
   }
   if (ready_ && !isReadySignalled_ && mayStart()) {
     isReadySignalled_ = true;
-    ready_->readyAt(ReadySignal::kNow);
+    ready_->setReadyAt(ReadySignal::kNow);
   }
   if (scheduler_.canForward()) hasForward_.notifyOne();
   if (scheduler_.takeNeedsPoll()) wakePoller();
@@ -104,7 +104,7 @@ PendingRecord* Dispatcher::nextWork(PendingRecord* succeeded) {
 PendingRecord* Dispatcher::takeWork() {
   const MutexLock lock(mutex_);
   if (mayStart()) return &scheduler_.start();
-  if (ready_ && std::exchange(isReadySignalled_, false)) ready_->readyAt(ReadySignal::kNever);
+  if (ready_ && std::exchange(isReadySignalled_, false)) ready_->setReadyAt(ReadySignal::kNever);
   return nullptr;
 }
 
@@ -157,12 +157,12 @@ std::optional<FailedRecord> Dispatcher::nextForward() {
   return failed;
 }
 
-void Dispatcher::forwarded(const FailedRecord& failed, const std::string& topic, const Error& error) {
+void Dispatcher::onForwarded(const FailedRecord& failed, const std::string& topic, const Error& error) {
   PendingRecord& pending = *failed.pending;
   const bool isDeadLetter = failed.retry == nullptr;
   if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(pending, failed.outcome), topic);
   const MutexLock lock(mutex_);
-  if (scheduler_.forwarded(pending, isDeadLetter, !error) == Scheduler::FailureAction::GiveUp) {
+  if (scheduler_.onForwarded(pending, isDeadLetter, !error) == Scheduler::FailureAction::GiveUp) {
     std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(pending, failed.outcome),
                                       topic, client::causeOf(error));
     abortLocked(processingException(pending, std::move(message), exceptionOf(error)));

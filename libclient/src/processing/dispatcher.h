@@ -44,7 +44,7 @@ class Dispatcher {
   bool report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
   /// Waits for a record to forward. Returns nothing on close().
   [[nodiscard]] std::optional<FailedRecord> nextForward() KLAMM_EXCLUDES(mutex_);
-  void forwarded(const FailedRecord& failed, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);
+  void onForwarded(const FailedRecord& failed, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);
 
   /// Starts no further handler, and sets the time to abandon the others. Safe to call from a signal handler.
   void stop(std::optional<Millis> timeout) noexcept;
@@ -55,7 +55,7 @@ class Dispatcher {
   void abort(std::exception_ptr failure) noexcept KLAMM_EXCLUDES(mutex_);
   /// Runs `call`, and aborts if it throws. That takes a failed allocation, or a thread that cannot start.
   template <class Call>
-  void guarded(Call call) noexcept;
+  void runGuarded(Call call) noexcept;
   /// Ends the waits, and returns the failure, if any.
   std::exception_ptr close() noexcept KLAMM_EXCLUDES(mutex_);
 
@@ -101,7 +101,7 @@ auto Dispatcher::with(Call call) {
 }
 
 template <class Call>
-void Dispatcher::guarded(Call call) noexcept {
+void Dispatcher::runGuarded(Call call) noexcept {
   try {
     call();
   } catch (...) {

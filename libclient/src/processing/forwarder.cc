@@ -21,7 +21,7 @@ void runForwarder(Dispatcher& dispatcher, detail::ProducerBackend& producer, con
     const HeaderList headers = retry != nullptr ? retryHeaders(record, failure, now + retry->delay.count())
                                                 : deadLetterHeaders(record, failure, settings.options.springHeaders);
     const auto done = [&dispatcher, &topic, sent = *failed](const RecordMetadata&, const Error& error) {
-      dispatcher.guarded([&] { dispatcher.forwarded(sent, topic, error); });
+      dispatcher.runGuarded([&] { dispatcher.onForwarded(sent, topic, error); });
     };
     const Error refused = producer.send(
         {.topic = topic, .timestamp = now, .key = record.key, .value = record.value, .headers = headers}, done);

@@ -62,7 +62,7 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
   if (hasRun_.exchange(true))
     return exceptionOf({ErrorCode::IllegalState, "run() was already called: create a new ParallelConsumer"});
   // An exception skips the last commit, because the positions may have passed records that were never admitted.
-  dispatcher_->guarded([&] {
+  dispatcher_->runGuarded([&] {
     Error error = start(topics, handler);
     while (!error && !dispatcher_->isStopping()) error = step();
     if (error) dispatcher_->abort(exceptionOf(error));
@@ -70,10 +70,10 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
   });
   leaveBy_ = std::min(leaveBy_, clock_.now() + kFinalCommitTimeout);
   finalOffsets_.clear();
-  dispatcher_->guarded([&] { abandon(assigned()); });
+  dispatcher_->runGuarded([&] { abandon(assigned()); });
   std::exception_ptr failure = dispatcher_->close();
-  dispatcher_->guarded([&] { static_cast<void>(consumer_->close(millisUntil(leaveBy_, clock_.now()))); });
-  if (producer_) dispatcher_->guarded([&] { static_cast<void>(producer_->close(Millis(0))); });
+  dispatcher_->runGuarded([&] { static_cast<void>(consumer_->close(millisUntil(leaveBy_, clock_.now()))); });
+  if (producer_) dispatcher_->runGuarded([&] { static_cast<void>(producer_->close(Millis(0))); });
   for (Thread& thread : threads_) thread.join();
   return failure;
 }
@@ -92,12 +92,12 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   threads_.reserve(static_cast<std::size_t>(settings_.options.threads) + 1);
   if (producer_) {
     threads_.push_back(startThread(
-        [this] { dispatcher_->guarded([&] { runForwarder(*dispatcher_, *producer_, settings_, clock_); }); }));
+        [this] { dispatcher_->runGuarded([&] { runForwarder(*dispatcher_, *producer_, settings_, clock_); }); }));
   }
   if (!handler) return {};
   // These threads run the application's code, so they keep its signal mask for crash handlers and child processes.
   for (int i = 0; i < settings_.options.threads; ++i)
-    threads_.emplace_back([this, &handler] { dispatcher_->guarded([&] { runWorker(dispatcher_, handler); }); });
+    threads_.emplace_back([this, &handler] { dispatcher_->runGuarded([&] { runWorker(dispatcher_, handler); }); });
   return {};
 }
 
@@ -214,7 +214,7 @@ void Processor::reportSlowHandlers(TimePoint now) {
 
 void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Progress>& progress, const Error& error) {
   if (!error) {
-    dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(progress); });
+    dispatcher_->with([&](Scheduler& scheduler) { scheduler.onCommitted(progress); });
     static_cast<void>(consumer_->releaseResets(offsets));  // fails only if the consumer has failed or is closed
   } else if (!error.retriable() && !isCausedByRebalance(error)) {
     dispatcher_->abort(exceptionOf(error));

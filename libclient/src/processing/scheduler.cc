@@ -374,7 +374,7 @@ FailedRecord Scheduler::startForward() {
   return failed;
 }
 
-Scheduler::FailureAction Scheduler::forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored) {
+Scheduler::FailureAction Scheduler::onForwarded(PendingRecord& pending, bool isDeadLetter, bool isStored) {
   forwardingBytes_ -= pending.bytes;
   if (isStored || pending.assignment->isAbandoned) {
     finish(pending, isDeadLetter ? counts_.deadLetters : counts_.retryTopicRecords);
@@ -412,7 +412,7 @@ Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& reset
   return commit;
 }
 
-void Scheduler::committed(const std::vector<Commit::Progress>& progress) {
+void Scheduler::onCommitted(const std::vector<Commit::Progress>& progress) {
   for (const Commit::Progress& entry : progress) {
     const auto found = assignments_.find(entry.assignment);
     if (found == assignments_.end() || found->second.isAbandoned) continue;

@@ -169,7 +169,7 @@ class Scheduler {
   [[nodiscard]] bool canForward() const noexcept;
   [[nodiscard]] FailedRecord startForward();
   /// Returns GiveUp if the record was not stored and still counts.
-  [[nodiscard]] FailureAction forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored);
+  [[nodiscard]] FailureAction onForwarded(PendingRecord& pending, bool isDeadLetter, bool isStored);
 
   // Commits.
   /// Returns true if a commit should not wait for the interval.
@@ -180,7 +180,7 @@ class Scheduler {
   /// a position must have been admitted. Also resumes those for which other partitions have made room.
   /// An offset in `resets` is returned even if it was committed before, because its topic may be a new one.
   [[nodiscard]] Commit startCommit(const OffsetMap& positions, const OffsetMap& resets = {});
-  void committed(const std::vector<Commit::Progress>& progress);
+  void onCommitted(const std::vector<Commit::Progress>& progress);
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
   [[nodiscard]] bool takeNeedsPoll() noexcept { return std::exchange(needsPoll_, false); }

@@ -25,10 +25,10 @@ Status require(bool condition, std::string message) {
   return fail(ErrorCode::InvalidClientConfig, std::move(message));
 }
 
-Status requireTopicName(const std::string& name, const char* what) {
+Status requireTopicName(const std::string& name, const char* optionName) {
   return require(
       consumer::isLegalName(name),
-      fmt::format("{} '{}' must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'", what, name));
+      fmt::format("{} '{}' must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'", optionName, name));
 }
 
 Status limitDuration(Millis& time, const char* name) {

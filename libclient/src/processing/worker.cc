@@ -40,13 +40,13 @@ class DeferredResult final : public detail::DeferredState {
 
   void finish(Verdict verdict, std::string_view reason) noexcept override {
     if (isFinished_.exchange(true)) return;
-    dispatcher_->guarded([&] {
+    dispatcher_->runGuarded([&] {
       ofHandle_ = outcomeOf(verdict, reason);
       arrive();
     });
   }
 
-  void handlerReturned(Outcome outcome, std::exception_ptr cause) {
+  void onHandlerReturned(Outcome outcome, std::exception_ptr cause) {
     ofHandler_ = std::move(outcome);
     cause_ = std::move(cause);
     arrive();
@@ -93,7 +93,7 @@ class HandlerCall final : public Attempt {
       noteException(Verdict::Failed, "unknown", "the handler threw something that is not a std::exception");
     }
     if (deferred_)
-      deferred_->handlerReturned(std::move(outcome_), std::move(cause_));
+      deferred_->onHandlerReturned(std::move(outcome_), std::move(cause_));
     else if (outcome_.verdict != Verdict::Succeeded)
       dispatcher_->report(work_, outcome_, cause_);
     else
@@ -126,7 +126,7 @@ class BindingAttempt final : public detail::TakenAttempt {
         number_(pending.attempts) {}
   ~BindingAttempt() override {
     if (work_ == nullptr) return;
-    dispatcher_->guarded([&] { dispatcher_->with([&](Scheduler& scheduler) { scheduler.putBack(*work_); }); });
+    dispatcher_->runGuarded([&] { dispatcher_->with([&](Scheduler& scheduler) { scheduler.putBack(*work_); }); });
   }
 
   const BytesRecord& record() const noexcept override { return record_; }
@@ -138,7 +138,7 @@ class BindingAttempt final : public detail::TakenAttempt {
   bool finish(Verdict verdict, std::string_view exceptionType, std::string_view reason) noexcept override {
     if (work_ == nullptr) return false;
     bool endsRun = false;
-    dispatcher_->guarded([&] {
+    dispatcher_->runGuarded([&] {
       Outcome outcome = outcomeOf(verdict, reason);
       if (!exceptionType.empty()) outcome.exceptionType = truncatedMessage(exceptionType.substr(0, kMaxTypeBytes));
       endsRun = dispatcher_->report(*std::exchange(work_, nullptr), outcome, nullptr);
@@ -160,7 +160,7 @@ class BindingAttempt final : public detail::TakenAttempt {
 
 std::unique_ptr<detail::TakenAttempt> takeAttempt(const std::shared_ptr<Dispatcher>& dispatcher) {
   std::unique_ptr<detail::TakenAttempt> attempt;
-  dispatcher->guarded([&] {
+  dispatcher->runGuarded([&] {
     if (PendingRecord* pending = dispatcher->takeWork())
       attempt = std::make_unique<BindingAttempt>(dispatcher, *pending);
   });

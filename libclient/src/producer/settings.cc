@@ -21,7 +21,7 @@ constexpr std::size_t kMaxInFlightWithIdempotence = 5;
 /// A setting that conflicts with idempotence.
 struct Conflict {
   bool holds;
-  const char* what;
+  const char* description;
   const char* requested;
 };
 
@@ -43,7 +43,7 @@ Status resolveIdempotence(const Config& config, ProducerSettings& settings, cons
       problems.add(conflict.requested);
       continue;
     }
-    log.info("idempotence is off because {}", conflict.what);
+    log.info("idempotence is off because {}", conflict.description);
     settings.idempotent = false;
     break;
   }

@@ -312,13 +312,13 @@ class Decoder final : public Visitor {
   }
 
   [[nodiscard]] std::string messageName() const { return std::string(info_.name) + " v" + std::to_string(version_); }
-  void setError(const Field& f, const std::string& why) {
+  void setError(const Field& f, const std::string& reason) {
     if (failed_) return;
     failed_ = true;
     const ErrorCode code =
         info_.kind == MessageKind::Request ? ErrorCode::InvalidRequest : ErrorCode::MalformedResponse;
-    error_ =
-        Error(code, messageName() + ": field " + path_.to(f) + " at byte " + std::to_string(position()) + ": " + why);
+    error_ = Error(code,
+                   messageName() + ": field " + path_.to(f) + " at byte " + std::to_string(position()) + ": " + reason);
   }
 
   const MessageInfo& info_;

@@ -310,17 +310,17 @@ class WireVisitor final : public ConstVisitor {
     }
   }
 
-  void refuse(std::string_view why) {
+  void refuse(std::string_view reason) {
     if (failed_) return;
     failed_ = true;
     error_ = Error(ErrorCode::UnsupportedVersion,
-                   std::string(info_->name) + " v" + std::to_string(version_) + ": " + std::string(why));
+                   std::string(info_->name) + " v" + std::to_string(version_) + ": " + std::string(reason));
   }
-  void refuse(const Field& f, std::string_view why, ErrorCode code = ErrorCode::UnsupportedVersion) {
+  void refuse(const Field& f, std::string_view reason, ErrorCode code = ErrorCode::UnsupportedVersion) {
     if (failed_) return;
     failed_ = true;
     error_ = Error(code, std::string(info_->name) + " v" + std::to_string(version_) + ": field " + path_.to(f) + ": " +
-                             std::string(why));
+                             std::string(reason));
   }
 
   Sink& sink_;

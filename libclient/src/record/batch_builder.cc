@@ -104,7 +104,7 @@ std::size_t BatchBuilder::compressedSize(float ratio) const noexcept {
   return BatchHeader::kSize + static_cast<std::size_t>(records * ratio * kSafetyFactor);
 }
 
-Status BatchBuilder::compress(Compression how, const MemorySource& source, CompressionScratch& scratch) {
+Status BatchBuilder::compress(Compression compression, const MemorySource& source, CompressionScratch& scratch) {
   auto& [input, output] = scratch;
   const std::byte* batch = memory_.bytes.get();
   if (!filled_.empty()) {  // the codecs take one buffer
@@ -113,7 +113,7 @@ Status BatchBuilder::compress(Compression how, const MemorySource& source, Compr
     batch = input.data();
   }
   output.clear();
-  KLAMM_TRY(compress::compress(how, {batch + BatchHeader::kSize, size_ - BatchHeader::kSize}, output));
+  KLAMM_TRY(compress::compress(compression, {batch + BatchHeader::kSize, size_ - BatchHeader::kSize}, output));
   const std::size_t size = BatchHeader::kSize + output.size();
   if (source || !filled_.empty() || size > memory_.capacity) use(source ? source(size) : BatchMemory::allocate(size));
   std::memcpy(memory_.bytes.get() + BatchHeader::kSize, output.data(), output.size());

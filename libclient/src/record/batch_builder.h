@@ -127,7 +127,7 @@ class BatchBuilder {
   /// `source` is given, the output goes to its memory and the old memory is released. A codec failure gives
   /// UnsupportedCompressionType and leaves the batch unchanged.
   using MemorySource = std::function<BatchMemory(std::size_t)>;
-  [[nodiscard]] Status compress(Compression how, const MemorySource& source, CompressionScratch& scratch);
+  [[nodiscard]] Status compress(Compression compression, const MemorySource& source, CompressionScratch& scratch);
   [[nodiscard]] bool isCompressed() const noexcept { return plainSize_ != 0; }
 
   /// Compresses the records, writes the header and CRC, and returns the batch. Leaves the builder empty, with no

@@ -113,9 +113,9 @@ bool readSummary(StreamReader& reader, RecordSummary& summary, std::int64_t& bod
   return headers == 0 && reader.position() == end;
 }
 
-ValidationResult refuse(ErrorCode code, std::string why, std::int32_t record = -1) {
+ValidationResult refuse(ErrorCode code, std::string reason, std::int32_t record = -1) {
   ValidationResult result;
-  result.error = Error(code, std::move(why));
+  result.error = Error(code, std::move(reason));
   result.badRecord = record;
   return result;
 }
@@ -139,7 +139,7 @@ ValidationResult refuseRecord(const Error& stream, std::int32_t index, std::int6
 }
 
 Error checkHeader(const BatchHeader& header, const ValidationRules& rules) {
-  const auto invalid = [](std::string why) { return Error(ErrorCode::InvalidRecord, std::move(why)); };
+  const auto invalid = [](std::string reason) { return Error(ErrorCode::InvalidRecord, std::move(reason)); };
   if (!compress::compressionFromId(header.compressionId()))
     return {ErrorCode::UnknownServerError, "Unknown compression type id: " + std::to_string(header.compressionId())};
   if (header.count <= 0 || header.lastOffsetDelta < 0 || header.lastOffsetDelta != header.count - 1) {

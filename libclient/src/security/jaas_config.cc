@@ -27,21 +27,21 @@ class JaasScanner {
     return true;
   }
 
-  /// Reads a word or a quoted string. `what` names it in the error.
-  [[nodiscard]] Result<std::string> text(std::string_view what) {
-    if (atEnd()) return expected(what);
+  /// Reads a word or a quoted string. `expectation` names it in the error.
+  [[nodiscard]] Result<std::string> text(std::string_view expectation) {
+    if (atEnd()) return expected(expectation);
     if (text_[at_] == '"' || text_[at_] == '\'') return quoted();
     const std::size_t start = at_;
     while (at_ < text_.size() && isWordCharacter(text_[at_])) ++at_;
-    if (at_ == start) return expected(what);
+    if (at_ == start) return expected(expectation);
     return std::string(text_.substr(start, at_ - start));
   }
 
-  [[nodiscard]] tl::unexpected<Error> expected(std::string_view what) const {
+  [[nodiscard]] tl::unexpected<Error> expected(std::string_view expectation) const {
     return fail(ErrorCode::InvalidClientConfig,
                 fmt::format("sasl.jaas.config: expected {} at character {}; the form is "
                             "LOGIN_MODULE required NAME=\"VALUE\" ...;",
-                            what, at_ + 1));
+                            expectation, at_ + 1));
   }
 
  private:

@@ -25,8 +25,8 @@ struct LoginOptions {
   std::optional<std::string> keyTab = {};       ///< set if useKeyTab is true; empty for the default
 };
 
-[[nodiscard]] tl::unexpected<Error> explained(std::string_view what, const Error& error) {
-  return fail(error.code(), fmt::format("{}: {}", what, error.context()));
+[[nodiscard]] tl::unexpected<Error> explained(std::string_view summary, const Error& error) {
+  return fail(error.code(), fmt::format("{}: {}", summary, error.context()));
 }
 
 class GssapiClient final : public SaslClient {
@@ -285,7 +285,7 @@ class TicketSource final : public CredentialSource {
 }
 
 [[nodiscard]] Result<LoginOptions> loginOptionsOf(const LookUp& lookUp, const JaasConfig& jaas) {
-  const auto refuse = [](const char* why) { return fail(ErrorCode::InvalidClientConfig, why); };
+  const auto refuse = [](const char* reason) { return fail(ErrorCode::InvalidClientConfig, reason); };
   const auto placeIf = [&](std::string_view flag, std::string_view place) -> std::optional<std::string> {
     if (lowerCase(jaas.option(flag).value_or("")) != "true") return std::nullopt;
     return placeNamed(jaas.option(place).value_or(""));

@@ -57,8 +57,8 @@ class PlainServer final : public SaslServer {
   }
 
  private:
-  static tl::unexpected<Error> refuse(std::string_view why) {
-    return fail(ErrorCode::SaslAuthenticationFailed, fmt::format("Authentication failed: {}", why));
+  static tl::unexpected<Error> refuse(std::string_view reason) {
+    return fail(ErrorCode::SaslAuthenticationFailed, fmt::format("Authentication failed: {}", reason));
   }
 
   const JaasConfig& jaas_;

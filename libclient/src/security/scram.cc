@@ -130,8 +130,8 @@ class ScramClient final : public SaslClient {
   }
 
  private:
-  static tl::unexpected<Error> refuse(std::string why) {
-    return fail(ErrorCode::SaslAuthenticationFailed, std::move(why));
+  static tl::unexpected<Error> refuse(std::string reason) {
+    return fail(ErrorCode::SaslAuthenticationFailed, std::move(reason));
   }
 
   Result<std::optional<std::string>> prove(std::string_view challenge) {

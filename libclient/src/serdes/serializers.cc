@@ -57,8 +57,8 @@ class RegistrySerializer final : public detail::UntypedSerializer {
     PinningCache<TopicWriter> topics;
   };
 
-  std::shared_ptr<const TopicWriter> writerFor(std::string_view topic, SerializationRole which) {
-    RoleWriters& role = which == SerializationRole::Key ? keys_ : values_;
+  std::shared_ptr<const TopicWriter> writerFor(std::string_view topic, SerializationRole wantedRole) {
+    RoleWriters& role = wantedRole == SerializationRole::Key ? keys_ : values_;
     auto writer = role.topics.find(topic);
     if (!writer || (writer->expiresAt && client_->connection().now() >= *writer->expiresAt)) [[unlikely]] {
       writer = choose(topic, role.settings);

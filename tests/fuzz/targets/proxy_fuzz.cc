@@ -14,7 +14,7 @@ void klamm::fuzz::run(BytesView input) {
   auto handshake = net::ProxyHandshake::start(proxy, {"kafka", 9092});
   demand(handshake.has_value(), "a valid destination was refused");
   for (std::size_t count = 1; !fields.empty() && !handshake->isDone(); ++count) {
-    const Status taken = handshake->received(static_cast<char>(fields.byte()));
+    const Status taken = handshake->onReceived(static_cast<char>(fields.byte()));
     demand(handshake->toSend().size() < 200, "the requests keep growing");
     demand(!taken || count <= net::ProxyHandshake::kMaxResponse, "the response has no limit");
     if (taken) continue;

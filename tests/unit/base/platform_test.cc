@@ -64,16 +64,16 @@ TEST(Platform, MoreSignalsThanAPipeHoldsCoalesce) {
 
 TEST(Platform, EachReadyTimeReplacesThePreviousOne) {
   ReadySignal ready;
-  ready.readyAt(ReadySignal::kNow);
+  ready.setReadyAt(ReadySignal::kNow);
   EXPECT_TRUE(isReadable(ready.descriptor(), kLongMillis));
-  ready.readyAt(systemClock().now() + 1h);
+  ready.setReadyAt(systemClock().now() + 1h);
   EXPECT_FALSE(isReadable(ready.descriptor(), 20));
   const TimePoint soon = systemClock().now() + 20ms;
-  ready.readyAt(soon);
+  ready.setReadyAt(soon);
   EXPECT_TRUE(isReadable(ready.descriptor(), kLongMillis));
   EXPECT_GE(systemClock().now(), soon);
-  ready.readyAt(systemClock().now() + 10ms);
-  ready.readyAt(ReadySignal::kNever);
+  ready.setReadyAt(systemClock().now() + 10ms);
+  ready.setReadyAt(ReadySignal::kNever);
   EXPECT_FALSE(isReadable(ready.descriptor(), 50));
 }
 
@@ -93,7 +93,7 @@ TEST(Platform, EachReadyTimeCausesANewEdge) {
   const auto nextEdge = [&] { return ::kevent(loop.descriptor(), nullptr, 0, &event, 1, &timeout); };
 #endif
   for (int i = 0; i < 3; ++i) {
-    ready.readyAt(ReadySignal::kNow);
+    ready.setReadyAt(ReadySignal::kNow);
     ASSERT_EQ(nextEdge(), 1);
   }
 }
@@ -108,7 +108,7 @@ TEST(Platform, AForkedChildCanDestroyAReadySignal) {
   int status = -1;
   ASSERT_EQ(::waitpid(child, &status, 0), child);
   EXPECT_EQ(status, 0);
-  ready->readyAt(systemClock().now() + 1ms);
+  ready->setReadyAt(systemClock().now() + 1ms);
   EXPECT_TRUE(isReadable(ready->descriptor(), kLongMillis));
 }
 

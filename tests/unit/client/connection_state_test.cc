@@ -14,20 +14,20 @@ TEST(ConnectionState, BackoffGrowsWithEachFailureAndResetsWhenReady) {
   TimePoint now = TimePoint(std::chrono::hours(1));
   EXPECT_TRUE(state.mayConnect(now));
   for (const int expected : {50, 100, 200}) {
-    (void)state.connecting(*random);
+    (void)state.startConnecting(*random);
     EXPECT_FALSE(state.mayConnect(now));
-    state.disconnected(now, *random);
+    state.onDisconnected(now, *random);
     EXPECT_GE(state.retryAt() - now, Millis(expected * 8 / 10));
     EXPECT_LE(state.retryAt() - now, Millis(expected * 12 / 10));
     EXPECT_FALSE(state.mayConnect(now));
     now = state.retryAt();
     EXPECT_TRUE(state.mayConnect(now));
   }
-  EXPECT_GE(state.connecting(*random), Millis(24'000));  // the setup timeout also grows after failures
-  state.opened();
-  state.ready();
+  EXPECT_GE(state.startConnecting(*random), Millis(24'000));  // the setup timeout also grows after failures
+  state.onOpened();
+  state.onReady();
   EXPECT_EQ(state.failures(), 0U);
-  state.disconnected(now, *random);
+  state.onDisconnected(now, *random);
   EXPECT_LE(state.retryAt() - now, Millis(60));
 }
 

@@ -242,7 +242,7 @@ class PrefixRecordingCall final : public TypedCall<MetadataRequest> {
   explicit PrefixRecordingCall(std::vector<std::string>& shown)
       : TypedCall(CallOptions(), [](Result<MetadataResponse>) {}), shown_(shown) {}
   [[nodiscard]] Result<const MetadataRequest*> request(std::int16_t) override { return &request_; }
-  void begun(BytesView front, std::int16_t version) override {
+  void onResponseBegun(BytesView front, std::int16_t version) override {
     shown_.push_back(std::to_string(front.size()) + " v" + std::to_string(version));
   }
 

@@ -45,7 +45,7 @@ class ClassicMembershipTest : public ::testing::Test {
     settings.instanceId = std::move(instanceId);
     member_ = std::make_unique<ClassicMembership>(
         settings, std::vector<std::shared_ptr<PartitionAssignor>>{std::make_shared<RangeAssignor>()}, *random_);
-    member_->clusterChanged(clusterOf({{"t", 4}}), now_);
+    member_->onClusterChanged(clusterOf({{"t", 4}}), now_);
   }
 
   void subscribe(std::set<std::string> topics) {
@@ -70,7 +70,7 @@ class ClassicMembershipTest : public ::testing::Test {
         events_.push_back(std::move(event));
         continue;
       }
-      member_->assigned(event.id, *event.task->run(), now_);
+      member_->onAssigned(event.id, *event.task->run(), now_);
       return poll();
     }
     if (actions.leave) leave_ = std::get<protocol::LeaveGroupRequest>(*actions.leave);
@@ -120,7 +120,7 @@ class ClassicMembershipTest : public ::testing::Test {
   void becomeStable() {
     subscribe({"t"});
     EXPECT_TRUE(poll().needsCoordinator);
-    member_->coordinatorFound(now_);
+    member_->onCoordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
     respond(joined("me", "other"));
     (void)expect<SyncGroupRequest>();

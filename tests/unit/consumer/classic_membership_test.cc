@@ -12,7 +12,7 @@ class StaticMembershipTest : public ClassicMembershipTest {
 TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
   subscribe({"t"});
   (void)poll();
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   const auto first = expect<JoinGroupRequest>();
   EXPECT_EQ(first.memberId, "");
   EXPECT_EQ(first.protocolType, "consumer");
@@ -31,7 +31,7 @@ TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
 
 TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "other", 7));
   const auto sync = expect<SyncGroupRequest>();
@@ -47,7 +47,7 @@ TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
 
 TEST_F(ClassicMembershipTest, TheLeaderAssignsByRange) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "me"));
   const auto sync = expect<SyncGroupRequest>();
@@ -65,7 +65,7 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
     return request.timeout;
   };
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "JoinGroup";
   respond(joined("me", "other"));
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "SyncGroup";
@@ -76,14 +76,14 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
 
 TEST_F(ClassicMembershipTest, LeaderWaitsLimitedTimeForMetadataOfOtherMembersTopics) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   JoinGroupResponse response = joined("me", "me");
   response.members[1].metadata = *encodeSubscription({.topics = {"u"}});
   respond(response);
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(member_->groupTopics(), (std::set<std::string>{"t", "u"}));
-  member_->clusterChanged(clusterOf({{"t", 4}, {"u", 2}}), now_);
+  member_->onClusterChanged(clusterOf({{"t", 4}, {"u", 2}}), now_);
   const auto sync = expect<SyncGroupRequest>();
   EXPECT_EQ(decodeAssignment(sync.assignments[1].assignment)->partitions, (TopicPartitions{{"u", 0}, {"u", 1}}));
   respond(assigned({{"t", 0}}));
@@ -134,7 +134,7 @@ TEST_F(ClassicMembershipTest, ReleasesItsPartitionsBeforeItRejoins) {
 TEST_F(ClassicMembershipTest, LosesPartitionsOnUnknownMemberIdOrIllegalGeneration) {
   for (const ErrorCode code : {ErrorCode::UnknownMemberId, ErrorCode::IllegalGeneration}) {
     member_->leave("", GroupMembershipOperation::Default);
-    member_->coordinatorLost();
+    member_->onCoordinatorLost();
     becomeStable();
     now_ += 3s;
     (void)expect<HeartbeatRequest>();
@@ -165,7 +165,7 @@ TEST_F(ClassicMembershipTest, LeavesAfterMaxPollIntervalAndRejoinsOnNextPoll) {
   EXPECT_EQ(member_->metadata().generationId, -1);
   now_ += 1min;
   EXPECT_TRUE(poll().requests.empty()) << "heartbeats should stop";
-  member_->polled(now_);
+  member_->onPolled(now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
   release();
@@ -178,7 +178,7 @@ TEST_F(StaticMembershipTest, SendsNoLeaveGroupOnPollTimeoutOrLeave) {
   (void)poll();
   EXPECT_FALSE(leave_);
   EXPECT_EQ(member_->metadata().generationId, -1);
-  member_->polled(now_);
+  member_->onPolled(now_);
   (void)poll();
   release();
   EXPECT_EQ(expect<JoinGroupRequest>().groupInstanceId, "instance-1");
@@ -192,7 +192,7 @@ TEST_F(StaticMembershipTest, RefusesAnAssignmentOutsideItsSubscription) {
     member_->leave("", GroupMembershipOperation::Default);
     if (byPattern) member_->setPattern([](const std::string& topic) { return topic.starts_with("t"); });
     subscribe({"t"});
-    member_->coordinatorFound(now_);
+    member_->onCoordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
     respond(joined("me", "other"));
     (void)expect<SyncGroupRequest>();
@@ -215,7 +215,7 @@ TEST_F(StaticMembershipTest, RejoinsAfterARestartOnlyIfAPartitionHasNoOwner) {
   for (const bool isClaimed : {true, false}) {
     member_->leave("", GroupMembershipOperation::Default);
     subscribe({"t"});
-    member_->coordinatorFound(now_);
+    member_->onCoordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
     respond(joined("me", "other"));
     (void)expect<SyncGroupRequest>();
@@ -264,14 +264,14 @@ TEST_F(ClassicMembershipTest, RediscoversCoordinatorAfterItMoves) {
   EXPECT_TRUE(actions.forgetCoordinator);
   EXPECT_TRUE(actions.needsCoordinator);
   EXPECT_TRUE(takeEvents().empty()) << "the membership should not be affected";
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   now_ += 100ms;
   (void)expect<HeartbeatRequest>();
 }
 
 TEST_F(ClassicMembershipTest, DoesNotSpinOnOverdueHeartbeatDuringCoordinatorLookup) {
   becomeStable();
-  member_->coordinatorLost();
+  member_->onCoordinatorLost();
   now_ += 4s;
   const GroupActions actions = poll();
   EXPECT_TRUE(actions.needsCoordinator);
@@ -288,7 +288,7 @@ TEST_F(ClassicMembershipTest, ForgetsCoordinatorThatIsUnresponsiveForSessionTime
 
 TEST_F(ClassicMembershipTest, BacksOffBetweenFailedJoins) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
   const GroupActions actions = poll();
@@ -301,7 +301,7 @@ TEST_F(ClassicMembershipTest, BacksOffBetweenFailedJoins) {
 
 TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   const auto failToJoin = [this] {
     (void)expect<JoinGroupRequest>();
     respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
@@ -321,10 +321,10 @@ TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
 
 TEST_F(ClassicMembershipTest, KeepsItsPartitionsWhenALoginIsRefused) {
   becomeStable();
-  member_->coordinatorFailed(ErrorCode::SaslAuthenticationFailed, now_);
+  member_->onCoordinatorFailed(ErrorCode::SaslAuthenticationFailed, now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), std::vector<Kind>{Kind::Fail});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   now_ += 4s;
   EXPECT_EQ(expect<HeartbeatRequest>().memberId, "me");
 }
@@ -335,7 +335,7 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
         ErrorCode::GroupMaxSizeReached, ErrorCode::InvalidGroupId}) {
     member_->leave("", GroupMembershipOperation::Default);
     subscribe({"t"});
-    member_->coordinatorFound(now_);
+    member_->onCoordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
     respondWithError<JoinGroupResponse>(code);
     applicationPolls_ = false;
@@ -365,7 +365,7 @@ TEST_F(ClassicMembershipTest, RejoinsWhenItsTopicsChange) {
 
 TEST_F(ClassicMembershipTest, RejoinsIfSubscriptionChangesDuringJoin) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   subscribe({"u"});
   respond(joined("me", "other"));
@@ -377,7 +377,7 @@ TEST_F(ClassicMembershipTest, RejoinsIfSubscriptionChangesDuringJoin) {
 
 TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
   becomeStable();
-  member_->clusterChanged(clusterOf({{"t", 8}}), now_);
+  member_->onClusterChanged(clusterOf({{"t", 8}}), now_);
   (void)poll();
   EXPECT_TRUE(takeEvents().empty());
 
@@ -391,18 +391,18 @@ TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
   respond(assigned({{"t", 0}}));
   (void)poll();
   takeEvents();
-  member_->clusterChanged(clusterOf({{"t", 8}, {"unrelated", 3}}), now_);
+  member_->onClusterChanged(clusterOf({{"t", 8}, {"unrelated", 3}}), now_);
   (void)poll();
   EXPECT_TRUE(takeEvents().empty());
-  member_->clusterChanged(clusterOf({{"t", 9}}), now_);
+  member_->onClusterChanged(clusterOf({{"t", 9}}), now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
 }
 
 TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrowsOrDisappears) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
-  member_->clusterChanged(clusterOf({{"t", 4}, {"u", 0}}), now_);
+  member_->onCoordinatorFound(now_);
+  member_->onClusterChanged(clusterOf({{"t", 4}, {"u", 0}}), now_);
   JoinGroupResponse response = joined("me", "me");
   response.members[1].metadata = *encodeSubscription({.topics = {"u"}});
   for (const int partitions : {2, 3, 0}) {
@@ -414,7 +414,7 @@ TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrow
     respond(assigned({{"t", 0}}));
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
-    member_->clusterChanged(clusterOf({{"t", 4}, {"u", partitions}}), now_);
+    member_->onClusterChanged(clusterOf({{"t", 4}, {"u", partitions}}), now_);
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
     release();
@@ -423,7 +423,7 @@ TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrow
 
 TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   auto eventsAfter = [this, generation = 0](const std::function<void()>& change) mutable {
     (void)expect<JoinGroupRequest>();
     respond(joined("me", "me", ++generation));
@@ -436,16 +436,16 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   };
   const std::vector<Kind> rejoins{Kind::Assign, Kind::Revoke};
   for (const int partitions : {5, 0, 2})
-    ASSERT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", partitions}}), now_); }), rejoins)
+    ASSERT_EQ(eventsAfter([&] { member_->onClusterChanged(clusterOf({{"t", partitions}}), now_); }), rejoins)
         << partitions;
   ASSERT_EQ(eventsAfter([&] { subscribe({"t", "u"}); }), rejoins);
-  EXPECT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_); }),
+  EXPECT_EQ(eventsAfter([&] { member_->onClusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_); }),
             std::vector{Kind::Assign});
 }
 
 TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
@@ -460,7 +460,7 @@ TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
 
 TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   const auto old = token_;
   member_->leave("", GroupMembershipOperation::Default);
@@ -474,7 +474,7 @@ TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
 
 TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
   subscribe({"t"});
-  member_->coordinatorFound(now_);
+  member_->onCoordinatorFound(now_);
   (void)expect<JoinGroupRequest>();
   JoinGroupResponse response = joined("me", "me");
   response.members[1].metadata = Buffer::copyOf("\x00\x03\x7f");
@@ -495,10 +495,10 @@ TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
 
 TEST_F(ClassicMembershipTest, IgnoresRejectedCommitFromOldGeneration) {
   becomeStable();
-  member_->commitRefused(ErrorCode::IllegalGeneration, 0, now_);
+  member_->onCommitRefused(ErrorCode::IllegalGeneration, 0, now_);
   (void)poll();
   EXPECT_TRUE(takeEvents().empty());
-  member_->commitRefused(ErrorCode::IllegalGeneration, 1, now_);
+  member_->onCommitRefused(ErrorCode::IllegalGeneration, 1, now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
 }
@@ -513,7 +513,7 @@ TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
   (void)expect<JoinGroupRequest>();
   member_->onResponse(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
   member_->rebalance("");
-  member_->commitRefused(ErrorCode::RebalanceInProgress, 1, now_);
+  member_->onCommitRefused(ErrorCode::RebalanceInProgress, 1, now_);
   respond(joined("me", "other", 2));
   (void)expect<SyncGroupRequest>();
   respond(assigned({{"t", 0}}));

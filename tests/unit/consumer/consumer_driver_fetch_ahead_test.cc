@@ -38,7 +38,7 @@ class FetchAhead : public ::testing::Test {
   /// Delivers the response to the oldest request, except for its last `missing` bytes.
   void arrive(std::int64_t offset, std::size_t missing) {
     const Buffer frame = frameOf(response(offset), kWithNames);
-    fixture_.network.pending().front().call->begun(frame.view().first(frame.size() - missing), kWithNames);
+    fixture_.network.pending().front().call->onResponseBegun(frame.view().first(frame.size() - missing), kWithNames);
   }
   std::size_t pendingCount() { return fixture_.network.pending().size(); }
 

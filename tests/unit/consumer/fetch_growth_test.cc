@@ -85,7 +85,7 @@ class GrowingFetches : public ::testing::Test {
         responseWith(0, BufferChain(makeBatch({.baseOffset = offset_++, .valueSize = how.valueSize})), how.end);
     response.responses[0].partitions.push_back({.partitionIndex = 1, .highWatermark = how.otherEnd});
     fixture_->clock.advance(how.wait);
-    call().begun(frameOf(response, kWithNames).view().first(8), kWithNames);
+    call().onResponseBegun(frameOf(response, kWithNames).view().first(8), kWithNames);
     fixture_->clock.advance(how.transfer);
     take().respond(response);
     if (how.polls) (void)fixture_->poll();

@@ -144,7 +144,7 @@ TEST(FetchSession, ClosesOldSessionAfterEpochMismatchOrLostResponse) {
     if (disagree)
       EXPECT_FALSE(session.onResponse(refused));
     else
-      session.failed();
+      session.onFailed();
     const auto request = next(session, targets(1, 0));
     EXPECT_EQ(request.sessionId, 77);
     EXPECT_EQ(request.sessionEpoch, 0);

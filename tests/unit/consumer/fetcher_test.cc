@@ -303,7 +303,7 @@ TEST_F(FetcherTest, DefersFetchAheadWhileEarlierResponseIsBuffered) {
 
 TEST_F(FetcherTest, FetchesRecreatedTopicWithItsOwnEpoch) {
   assign({{"t", 0}});
-  subscriptions_.leaderChanged(state(0), 0, true);
+  subscriptions_.onLeaderChanged(state(0), 0, true);
   EXPECT_EQ(plan().at(0).body.topics[0].partitions[0].currentLeaderEpoch, 0);
   EXPECT_TRUE(respond(1, {data(0, {}, ErrorCode::UnknownLeaderEpoch)})) << "should request metadata";
 }
@@ -452,12 +452,12 @@ TEST_F(FetcherTest, LeaderChangeDiscardsBothInFlightFetches) {
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   ASSERT_EQ(plan().size(), 1U);
   state(0).position.offsetEpoch = 3;
-  subscriptions_.leaderChanged(state(0), 9, true);  // the position needs validation; the log may be truncated
+  subscriptions_.onLeaderChanged(state(0), 9, true);  // the position needs validation; the log may be truncated
   respond(1, {data(0, batch(2))});
   respond(1, {data(0, batch(4))});
   EXPECT_TRUE(buffer_.empty());
   EXPECT_TRUE(plan().empty());
-  subscriptions_.validated(state(0));
+  subscriptions_.onValidated(state(0));
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 2);
 }
 

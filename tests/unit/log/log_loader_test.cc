@@ -525,7 +525,7 @@ TEST(Recovery, TheRecoveryPointAdvancesOnlyAfterRecoveredSegmentsAreFlushed) {
   EXPECT_THAT(job->heldPaths, testing::Contains(inDirectory(kLog0)));
   for (const char* name : {kIndex0, kTimeIndex0}) EXPECT_THAT(job->paths, testing::Contains(inDirectory(name)));
   EXPECT_EQ(again->recoveryPoint(), 0);
-  again->flushed(*job);
+  again->onFlushed(*job);
   EXPECT_GT(again->recoveryPoint(), 50);
 }
 
@@ -536,7 +536,7 @@ TEST(Recovery, AFlushOvertakenByATruncationDoesNotAdvanceTheRecoveryPoint) {
   const auto job = log->prepareFlush();
   ASSERT_TRUE(log->truncateTo(5));
   for (int i = 0; i < 4; ++i) ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  log->flushed(*job);
+  log->onFlushed(*job);
   EXPECT_EQ(log->recoveryPoint(), 0);
 }
 
@@ -548,7 +548,7 @@ TEST(Recovery, AFlushDoesNotCoverSegmentsRolledAfterItStarted) {
   ASSERT_TRUE(job);
   const std::size_t segments = log->segmentCount();
   while (log->segmentCount() < segments + 2) ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  log->flushed(*job);
+  log->onFlushed(*job);
   EXPECT_EQ(log->recoveryPoint(), job->upTo);
 }
 

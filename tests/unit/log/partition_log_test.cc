@@ -397,7 +397,7 @@ TEST(PartitionLog, AFlushMakesEverythingDurableAndMovesTheRecoveryPoint) {
   EXPECT_EQ(rolled->held.size(), 2U);
   EXPECT_EQ(rolled->upTo, 40);
   ASSERT_TRUE(rolled->run());
-  log->flushed(*rolled);
+  log->onFlushed(*rolled);
   EXPECT_EQ(log->recoveryPoint(), 40);
   EXPECT_FALSE(log->prepareFlush(FlushScope::RolledSegments));
   ASSERT_TRUE(log->flush());

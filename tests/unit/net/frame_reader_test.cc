@@ -29,7 +29,7 @@ std::vector<std::string> readAll(FrameReader& reader, std::string_view stream, s
     const auto room = reader.room();
     const std::size_t count = std::min({step, room.size(), stream.size()});
     std::memcpy(room.data(), stream.data(), count);
-    reader.received(count);
+    reader.onReceived(count);
     stream.remove_prefix(count);
     for (;;) {
       auto frame = reader.next();
@@ -46,7 +46,7 @@ Error errorOf(std::int32_t claimed, std::size_t limit) {
   std::byte prefix[4];
   storeBigEndian(prefix, claimed);
   std::memcpy(reader.room().data(), prefix, 4);
-  reader.received(4);
+  reader.onReceived(4);
   const auto frame = reader.next();
   return frame ? Error() : frame.error();
 }
@@ -96,7 +96,7 @@ TEST(FrameReader, SlicesStayValidWhileReadingContinues) {
       const auto room = reader.room();
       const std::size_t count = std::min(room.size(), frame.size() - at);
       std::memcpy(room.data(), frame.data() + at, count);
-      reader.received(count);
+      reader.onReceived(count);
       at += count;
     }
     auto next = reader.next();
@@ -125,7 +125,7 @@ TEST(FrameReader, DetectsTlsOnlyAtStartOfStream) {
       EXPECT_EQ(readAll(reader, frameOf(body), 50), std::vector<std::string>{body});
     }
     storeBigEndian<std::int32_t>(reader.room().data(), length);
-    reader.received(4);
+    reader.onReceived(4);
     const auto frame = reader.next();
     return frame ? std::string("accepted") : frame.error().context();
   };
@@ -143,7 +143,7 @@ TEST(FrameReader, AllocatesForReceivedBytesNotDeclaredLength) {
   std::byte prefix[4];
   storeBigEndian<std::int32_t>(prefix, 1'900'000'000);
   std::memcpy(reader.room().data(), prefix, 4);
-  reader.received(4);
+  reader.onReceived(4);
   ASSERT_TRUE(reader.next());
   EXPECT_LE(reader.room().size(), 256U * 1024);
 }
@@ -167,7 +167,7 @@ TEST(FrameReader, LargeFrameReusesMemoryOfReleasedFrame) {
       const auto room = reader.room();
       const std::size_t count = std::min(room.size(), stream.size() - at);
       std::memcpy(room.data(), stream.data() + at, count);
-      reader.received(count);
+      reader.onReceived(count);
       at += count;
       auto next = reader.next();
       EXPECT_TRUE(next);
@@ -237,7 +237,7 @@ TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
     pool->giveBack(blockOf(kBlock));  // as if a legitimate frame had just been released
     auto reader = std::make_unique<FrameReader>(kBlock, pool);
     std::memcpy(reader->room().data(), prefix, sizeof(prefix));
-    reader->received(sizeof(prefix));
+    reader->onReceived(sizeof(prefix));
     EXPECT_TRUE(reader->next());
     return reader;
   };

@@ -27,7 +27,7 @@ std::string handshakeWith(const Proxy& proxy, const std::string& host, const std
   if (!handshake) return handshake.error().context();
   for (const char byte : responses) {
     if (handshake->isDone()) return "done early";
-    if (const Status taken = handshake->received(byte); !taken) {
+    if (const Status taken = handshake->onReceived(byte); !taken) {
       EXPECT_TRUE(taken.error().retriable());
       return taken.error().context();
     }

@@ -190,7 +190,7 @@ class RawClient {
       flush();
       const std::string bytes = socket_.read().value_or("");
       ASSERT_FALSE(bytes.empty());
-      ASSERT_TRUE(engine_->received(asBytes(bytes)));
+      ASSERT_TRUE(engine_->onReceived(asBytes(bytes)));
     }
   }
   void add(std::string_view body) { ASSERT_TRUE(engine_->write(framed(body).view())); }
@@ -198,7 +198,7 @@ class RawClient {
   void flush() {
     const BytesView bytes = engine_->toSend();
     ASSERT_TRUE(socket_.send(bytes));
-    engine_->sent(bytes.size());
+    engine_->onSent(bytes.size());
   }
 
  private:

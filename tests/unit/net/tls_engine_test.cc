@@ -72,8 +72,8 @@ TEST(TlsEngine, CarriesDataLargerThanOneRecord) {
   std::string came;
   while (!pair.client->toSend().empty()) {
     const BytesView bytes = pair.client->toSend().first(std::min<std::size_t>(10'007, pair.client->toSend().size()));
-    ASSERT_TRUE(pair.server->received(bytes));
-    pair.client->sent(bytes.size());
+    ASSERT_TRUE(pair.server->onReceived(bytes));
+    pair.client->onSent(bytes.size());
     came += TlsPair::readAll(*pair.server);
   }
   EXPECT_TRUE(came == large);
@@ -220,10 +220,10 @@ TEST(TlsEngine, ReportsVersionMismatchToBothSides) {
 
 TEST(TlsEngine, DetectsPlaintextPeer) {
   TlsPair pair(clientSettings(), serverSettings(certificates().server));
-  const auto server = pair.server->received(asBytes(std::string_view("\0\0\0\x18\0\x12\0\4", 8)));
+  const auto server = pair.server->onReceived(asBytes(std::string_view("\0\0\0\x18\0\x12\0\4", 8)));
   ASSERT_FALSE(server);
   EXPECT_TRUE(has(server.error(), "the client sent plaintext to a TLS listener")) << server.error().message();
-  const auto client = pair.client->received(asBytes(std::string_view("HTTP/1.1 400 Bad Request\r\n")));
+  const auto client = pair.client->onReceived(asBytes(std::string_view("HTTP/1.1 400 Bad Request\r\n")));
   ASSERT_FALSE(client);
   EXPECT_TRUE(has(client.error(), "does not use TLS")) << client.error().message();
 }
@@ -236,7 +236,7 @@ TEST(TlsEngine, LimitsHandshakeSize) {
   Status status;
   std::size_t bytes = 0;
   while (status && bytes < 10'000'000) {
-    status = pair.server->received(asBytes(std::string_view(record)));
+    status = pair.server->onReceived(asBytes(std::string_view(record)));
     bytes += record.size();
   }
   EXPECT_FALSE(status);
@@ -261,7 +261,7 @@ TEST(TlsEngine, TreatsCloseNotifyDuringHandshakeAsNetworkError) {
   const auto resultOf = [](std::string_view bytes) {
     TlsPair pair(clientSettings(), serverSettings(certificates().server));
     EXPECT_TRUE(pair.client->handshake());
-    const Status status = pair.client->received(asBytes(bytes));
+    const Status status = pair.client->onReceived(asBytes(bytes));
     EXPECT_FALSE(status);
     return status ? Error() : status.error();
   };
@@ -285,7 +285,7 @@ TEST(TlsEngine, RejectsTamperedData) {
   ASSERT_TRUE(pair.client->write(asBytes(std::string_view("second"))));
   std::vector<std::byte> bytes(pair.client->toSend().begin(), pair.client->toSend().end());
   bytes.back() ^= std::byte{1};
-  ASSERT_TRUE(pair.server->received(bytes));
+  ASSERT_TRUE(pair.server->onReceived(bytes));
   Error error;
   EXPECT_EQ(TlsPair::readAll(*pair.server, &error), "");
   EXPECT_EQ(error.code(), ErrorCode::NetworkException) << "should be retriable, because a new session may work";
@@ -309,7 +309,7 @@ TEST(TlsEngine, DefersWritesWhileTlsMessageIsPartlyReceived) {
   std::vector<std::byte> pieces;
   for (int round = 0; round < 5 && pieces.empty(); ++round) {
     BIO_write(in, client->toSend().data(), static_cast<int>(client->toSend().size()));
-    client->sent(client->toSend().size());
+    client->onSent(client->toSend().size());
     (void)SSL_do_handshake(server.get());
     char* data = nullptr;
     const long length = BIO_get_mem_data(out, &data);
@@ -317,17 +317,17 @@ TEST(TlsEngine, DefersWritesWhileTlsMessageIsPartlyReceived) {
     if (client->established())
       pieces.assign(bytes.begin(), bytes.end());
     else
-      ASSERT_TRUE(client->received(bytes));
+      ASSERT_TRUE(client->onReceived(bytes));
     (void)BIO_reset(out);
   }
   ASSERT_GT(pieces.size(), 600U) << "the ticket should span several records";
-  ASSERT_TRUE(client->received(BytesView(pieces).first(pieces.size() - 1)));
+  ASSERT_TRUE(client->onReceived(BytesView(pieces).first(pieces.size() - 1)));
   EXPECT_EQ(TlsPair::readAll(*client), "");
   ASSERT_TRUE(client->write(asBytes(std::string_view("hel"))));
   EXPECT_TRUE(client->holdsBack());
   ASSERT_TRUE(client->write(asBytes(std::string_view("lo"))));
   EXPECT_TRUE(client->toSend().empty());
-  ASSERT_TRUE(client->received(BytesView(pieces).last(1)));
+  ASSERT_TRUE(client->onReceived(BytesView(pieces).last(1)));
   EXPECT_EQ(TlsPair::readAll(*client), "");
   EXPECT_FALSE(client->holdsBack());
   BIO_write(in, client->toSend().data(), static_cast<int>(client->toSend().size()));
@@ -346,7 +346,7 @@ TEST(TlsEngine, NeverCrashesOnRandomBytes) {
       state = state * 1664525 + 1013904223;
       hello[(state >> 8) % hello.size()] = static_cast<std::byte>(state >> 24);
     }
-    const Status first = pair.server->received(hello);
+    const Status first = pair.server->onReceived(hello);
     if (first)
       EXPECT_FALSE(pair.server->established());
     else

@@ -72,8 +72,8 @@ struct TlsPair {
     const BytesView bytes = from.toSend();
     if (bytes.empty()) return false;
     const std::size_t count = std::min(step, bytes.size());
-    if (!error) note(to.received(bytes.first(count)), error);
-    from.sent(count);
+    if (!error) note(to.onReceived(bytes.first(count)), error);
+    from.onSent(count);
     return true;
   }
 };

@@ -30,7 +30,7 @@ class Scheduling : public testing::Test {
   /// Returns the offset of the first partition.
   std::int64_t commit() {
     const Commit commit = scheduler_->startCommit(positions_);
-    scheduler_->committed(commit.progress);
+    scheduler_->onCommitted(commit.progress);
     if (commit.offsets.contains(first)) committed_ = commit.offsets.at(first).offset;
     return committed_;
   }
@@ -146,7 +146,7 @@ TEST_F(Scheduling, ADeadLetterIsFinishedOnlyByItsAcknowledgement) {
     PendingRecord& pending = *scheduler.startForward().pending;
     EXPECT_EQ(commit(), pending.offset);
     EXPECT_FALSE(scheduler.canStart());
-    EXPECT_EQ(scheduler.forwarded(pending, true, isStored), isStored ? FailureAction::Ignore : FailureAction::GiveUp);
+    EXPECT_EQ(scheduler.onForwarded(pending, true, isStored), isStored ? FailureAction::Ignore : FailureAction::GiveUp);
     EXPECT_EQ(commit(), 1);
   }
 }
@@ -166,7 +166,7 @@ TEST_F(Scheduling, AResetIsCommittedOnlyAfterTheRecordsBeforeIt) {
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets.at(first).offset, 2);
   runAll();
   EXPECT_TRUE(scheduler.isAnySafe(reset));
-  scheduler.committed(scheduler.startCommit(reset, reset).progress);
+  scheduler.onCommitted(scheduler.startCommit(reset, reset).progress);
   EXPECT_TRUE(scheduler.startCommit(reset).offsets.empty());
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets, reset) << "a second reset may be in a new topic";
 }

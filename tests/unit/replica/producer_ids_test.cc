@@ -13,7 +13,7 @@ class ProducerIdsTest : public testing::Test {
     ids_.take([this] { ++requests_; }, [this](const Result<std::int64_t>& id) { given_.push_back(id ? *id : -1); });
   }
   void arrive(std::int64_t first, std::int32_t count) {
-    ids_.blockArrived(first, count, [this] { ++requests_; });
+    ids_.onBlockArrived(first, count, [this] { ++requests_; });
   }
   ProducerIds ids_;
   int requests_ = 0;
@@ -50,7 +50,7 @@ TEST_F(ProducerIdsTest, RejectsABlockOfNegativeOrOverflowingIds) {
 TEST_F(ProducerIdsTest, AnErrorFailsAllWaitersAndTheNextCallerRetries) {
   take();
   take();
-  ids_.blockRejected(ErrorCode::NotController);
+  ids_.onBlockRejected(ErrorCode::NotController);
   EXPECT_THAT(given_, ElementsAre(-1, -1));
   take();
   EXPECT_EQ(requests_, 2);

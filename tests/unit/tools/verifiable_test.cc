@@ -43,11 +43,11 @@ TEST(VerifiableEventLines, ReportsSendsAsKafkasProducerDoes) {
       R"j({"timestamp":7,"name":"tool_data","sent":0,"acked":0,"target_throughput":9,"avg_throughput":0.0})j"
       "\n";
   EXPECT_EQ(eventLines([](VerifiableEvents& events) {
-              events.startupComplete();
+              events.printStartupComplete();
               events.sendSucceeded(std::nullopt, "0", {.topic = "v", .partition = 1, .offset = 5});
               events.sendSucceeded("1", "7.1", {.topic = "v", .partition = 0, .offset = -1});
               events.sendFailed("v", "1", "2", {ErrorCode::MessageTooLarge, "86 bytes"});
-              events.shutdownComplete();
+              events.printShutdownComplete();
               events.toolData(3, 2, -1, 0.5);
               events.toolData(0, 0, 9, 0.0);
             }),
@@ -75,7 +75,7 @@ TEST(VerifiableEventLines, ReportsConsumptionAsKafkasConsumerDoes) {
       R"j({"timestamp":7,"name":"shutdown_requested"})j"
       "\n";
   EXPECT_EQ(eventLines([](VerifiableEvents& events) {
-              events.partitionsAssigned({{"v", 0}, {"v", 1}});
+              events.printPartitionsAssigned({{"v", 0}, {"v", 1}});
               ConsumerRecord<std::string_view, std::string_view> record;
               record.topic = "v";
               record.partition = 1;
@@ -83,12 +83,12 @@ TEST(VerifiableEventLines, ReportsConsumptionAsKafkasConsumerDoes) {
               record.key = "1";
               record.value = "7.1";
               events.recordData(record);
-              events.recordsConsumed(7, {{.partition = {"v", 1}, .count = 2, .minOffset = 4, .maxOffset = 5}});
+              events.printRecordsConsumed(7, {{.partition = {"v", 1}, .count = 2, .minOffset = 4, .maxOffset = 5}});
               const OffsetMap offsets{{{"v", 1}, {.offset = 6}}};
-              events.offsetsCommitted(offsets, {});
-              events.offsetsCommitted(offsets, ErrorCode::RebalanceInProgress);
-              events.partitionsRevoked({});
-              events.shutdownRequested();
+              events.printOffsetsCommitted(offsets, {});
+              events.printOffsetsCommitted(offsets, ErrorCode::RebalanceInProgress);
+              events.printPartitionsRevoked({});
+              events.printShutdownRequested();
             }),
             expected);
 }
@@ -111,7 +111,7 @@ TEST(VerifiableEvents, ReportsABrokenPipe) {
   const auto before = std::signal(SIGPIPE, SIG_IGN);
   VerifiableEvents events(ends[1], [] { return 0; });
   EXPECT_FALSE(events.failed());
-  events.startupComplete();
+  events.printStartupComplete();
   EXPECT_TRUE(events.failed());
   std::signal(SIGPIPE, before);
   ::close(ends[1]);

@@ -127,13 +127,15 @@ class ProgramInstance {
 
   [[nodiscard]] Failure run(Millis timeout) {
     Failure failure = awaitCommand("program", tree_, {timeout, program_.limits.isCancelled}, [this] { return poll(); });
-    if (failure.isFinal && probe_) failure.what += isStopping_ ? " although it got SIGTERM" : " while " + lag_.reason;
+    if (failure.isFinal && probe_)
+      failure.description += isStopping_ ? " although it got SIGTERM" : " while " + lag_.reason;
     if (failure.isFinal || trial_.isCrashDue()) return failure;
     const int status = tree_.state().status.value_or(0);
     if (isStopping_ && (WIFSIGNALED(status) ? WTERMSIG(status) == SIGTERM : WEXITSTATUS(status) == 128 + SIGTERM))
-      failure.what.clear();
+      failure.description.clear();
     awaitChildren();
-    if (probe_ && !isStopping_ && !failure && !awaitNoLag()) failure.what = "the program exited while " + lag_.reason;
+    if (probe_ && !isStopping_ && !failure && !awaitNoLag())
+      failure.description = "the program exited while " + lag_.reason;
     return failure;
   }
 
@@ -158,10 +160,10 @@ class ProgramInstance {
       stop(explore::StopReason::WhenIdle, "it is idle, although " + lag_.reason);
   }
 
-  void stop(explore::StopReason why, const std::string& reason) {
+  void stop(explore::StopReason stopReason, const std::string& reason) {
     if (!trial_.allowsStop()) return;
     isStopping_ = true;
-    trial_.addStop(why, reason, lag_.ownTopics);
+    trial_.addStop(stopReason, reason, lag_.ownTopics);
     tree_.terminate();
   }
 
@@ -206,11 +208,11 @@ Failure awaitCommand(std::string_view name, ProcessTree& tree, const CommandLimi
     if (limits.isCancelled()) throw ToolError("it was interrupted");
     if (isEnough && isEnough()) return {};
     if (systemClock().now() >= deadline)
-      return {.what = explore::hangOf(name, limits.timeout), .output = tree.state().output, .isFinal = true};
+      return {.description = explore::hangOf(name, limits.timeout), .output = tree.state().output, .isFinal = true};
   }
   const ProcessTree::State state = tree.state();
   if (hasFlooded(state))
-    return {.what = fmt::format("the {} printed more than {} MiB", name, kMaxOutputMib),
+    return {.description = fmt::format("the {} printed more than {} MiB", name, kMaxOutputMib),
             .output = state.output,
             .isFinal = true};
   const int status = state.status.value_or(0);

@@ -105,7 +105,7 @@ class ExploreSession {
     for (const auto& [name, value] : call.at("environment").get<PropertyMap>())
       program.launch.environment[bytesOf(name)] = bytesOf(value);
     const explore::Failure failure = program.run(trial_.value());
-    return {{"failure", failure.what}, {"output", failure.output}};
+    return {{"failure", failure.description}, {"output", failure.output}};
   }
 
   [[nodiscard]] Json finish(const Json& call) {

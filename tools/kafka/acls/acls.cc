@@ -128,8 +128,9 @@ void addAcls(Admin& admin, const ResourcePattern& pattern, AclEntries entries) {
 }
 
 bool confirmRemoval(const ResourcePattern& pattern, const AclEntries& entries) {
-  const std::string what = entries.empty() ? "delete all ACLs for" : "remove ACLs: \n " + entryLines(entries) + " from";
-  print(fmt::format("Are you sure you want to {} resource filter `{}`? (y/n)\n", what, patternText(pattern)));
+  const std::string action =
+      entries.empty() ? "delete all ACLs for" : "remove ACLs: \n " + entryLines(entries) + " from";
+  print(fmt::format("Are you sure you want to {} resource filter `{}`? (y/n)\n", action, patternText(pattern)));
   std::string answer;
   if (!std::getline(std::cin, answer))
     throw ToolError("There is no answer on standard input. Use --force to remove ACLs without one.");

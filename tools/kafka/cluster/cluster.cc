@@ -40,19 +40,19 @@ void listEndpoints(Admin& admin, bool fromControllers, bool includeFenced) {
   } catch (const UnsupportedVersionException& error) {
     throw ToolError(reasonOf(error));
   }
-  std::size_t host = 0;
-  std::size_t rack = 0;
+  std::size_t hostWidth = 0;
+  std::size_t rackWidth = 0;
   for (const Node& node : nodes) {
-    host = std::max(host, node.host.size());
-    rack = std::max(rack, node.rack.value_or("").size());
+    hostWidth = std::max(hostWidth, node.host.size());
+    rackWidth = std::max(rackWidth, node.rack.value_or("").size());
   }
-  if (host == 0) host = 100;
-  if (rack == 0) rack = 10;
+  if (hostWidth == 0) hostWidth = 100;
+  if (rackWidth == 0) rackWidth = 10;
   const auto row = [&](std::string_view id, std::string_view hostName, std::string_view port, std::string_view rackName,
                        std::string_view state, std::string_view type) {
     const std::string middle = fromControllers ? "" : fmt::format("{:<10} ", state);
-    print(
-        fmt::format("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", id, hostName, host, port, rackName, rack, middle, type));
+    print(fmt::format("{:<10} {:<{}} {:<10} {:<{}} {}{:<15}\n", id, hostName, hostWidth, port, rackName, rackWidth,
+                      middle, type));
   };
   row("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE");
   for (const Node& node : nodes)

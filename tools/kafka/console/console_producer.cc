@@ -91,8 +91,8 @@ PropertyMap consoleProducerProperties(const Arguments& arguments) {
 /// Tracks delivery results. Threading: the sending thread creates it; the producer's I/O thread also reports to it.
 class DeliveryTracker {
  public:
-  void delivered() noexcept { delivered_.store(true, std::memory_order_relaxed); }
-  void failed(std::string_view topic, const Error& error) {
+  void onDelivered() noexcept { delivered_.store(true, std::memory_order_relaxed); }
+  void onFailed(std::string_view topic, const Error& error) {
     const std::lock_guard lock(mutex_);
     ++failures_;
     // An error from send() itself means that max.block.ms passed without metadata or memory, unless the record is at
@@ -143,13 +143,13 @@ void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, sc
     if (encoder != nullptr) encodeLine(*encoder, record, parser.lineNumber());
     if (sync) {
       static_cast<void>(producer.send(record).get());
-      deliveries.delivered();
+      deliveries.onDelivered();
     } else {
       producer.send(record, [&deliveries](const RecordMetadata& sent, const Error& error) {
         if (error)
-          deliveries.failed(sent.topic, error);
+          deliveries.onFailed(sent.topic, error);
         else
-          deliveries.delivered();
+          deliveries.onDelivered();
       });
     }
     progress.add(line->size());

@@ -86,8 +86,8 @@ void expandMembers(std::string& json, const Buffer& body, std::int16_t version) 
   replaceValues(json, "assignment", assignments);
 }
 
-RecordContents unreadable(const record::RecordView& record, std::string_view why) {
-  return {fmt::format("Error at offset {}, skipping. {}", record.offset, why), {}};
+RecordContents unreadable(const record::RecordView& record, std::string_view reason) {
+  return {fmt::format("Error at offset {}, skipping. {}", record.offset, reason), {}};
 }
 
 RecordContents coordinatorRecord(Decoder decoder, const record::RecordView& record) {

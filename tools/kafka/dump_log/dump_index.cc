@@ -98,11 +98,12 @@ Status checkOffsetIndex(const std::filesystem::path& path, const IndexFile& inde
 Status checkTimeIndex(const std::filesystem::path& path, const IndexFile& index, Output& out) {
   const TimeEntry first = index.timeEntry(0);
   const TimeEntry last = index.timeEntry(index.bytes.size() / kTimeEntry - 1);
-  const auto corrupt = [&path](std::string_view what, std::int64_t found, std::string_view bound, std::int64_t limit) {
+  const auto corrupt = [&path](std::string_view quantity, std::int64_t found, std::string_view bound,
+                               std::int64_t limit) {
     return fail(ErrorCode::CorruptMessage,
                 fmt::format("Corrupt time index found, time index file ({}) has non-zero size but the last {} is {} "
                             "which is less than the {} {}",
-                            path.string(), what, found, bound, limit));
+                            path.string(), quantity, found, bound, limit));
   };
   if (last.timestamp < first.timestamp) return corrupt("timestamp", last.timestamp, "first timestamp", first.timestamp);
   if (last.offset < index.baseOffset) return corrupt("offset", last.offset, "first offset", index.baseOffset);

@@ -14,20 +14,20 @@ namespace {
 constexpr std::string_view kLetters = "yMdHmsS";
 
 /// Returns the number that a letter of the pattern stands for.
-int fieldOf(char letter, const std::tm& when, int millis) noexcept {
+int fieldOf(char letter, const std::tm& calendar, int millis) noexcept {
   switch (letter) {
     case 'y':
-      return when.tm_year + 1900;
+      return calendar.tm_year + 1900;
     case 'M':
-      return when.tm_mon + 1;
+      return calendar.tm_mon + 1;
     case 'd':
-      return when.tm_mday;
+      return calendar.tm_mday;
     case 'H':
-      return when.tm_hour;
+      return calendar.tm_hour;
     case 'm':
-      return when.tm_min;
+      return calendar.tm_min;
     case 's':
-      return when.tm_sec;
+      return calendar.tm_sec;
     default:
       return millis;
   }
@@ -73,13 +73,13 @@ DateFormat::DateFormat(std::string pattern) : pattern_(std::move(pattern)) {
 std::string DateFormat::format(std::chrono::system_clock::time_point time) const {
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count();
   const std::time_t seconds = static_cast<std::time_t>(millis / 1000);
-  std::tm when{};
-  ::localtime_r(&seconds, &when);
+  std::tm calendar{};
+  ::localtime_r(&seconds, &calendar);
   std::string out;
   walk(
       pattern_, [&](char c) { out.push_back(c); },
       [&](char letter, std::size_t width) {
-        const int value = fieldOf(letter, when, static_cast<int>(millis % 1000));
+        const int value = fieldOf(letter, calendar, static_cast<int>(millis % 1000));
         out += fmt::format("{:0{}}", letter == 'y' && width == 2 ? value % 100 : value, width);
       });
   return out;

@@ -163,8 +163,8 @@ class IntervalStatistics {
   LatencyHistogram delays_;
 };
 
-/// Collects the callbacks' results. Threading: acknowledged() and failed() on the producer's I/O thread, the rest after
-/// the producer is closed.
+/// Collects the callbacks' results. Threading: onAcknowledged() and onFailed() on the producer's I/O thread, the rest
+/// after the producer is closed.
 class Statistics {
  public:
   Statistics(TimePoint start, Millis interval, std::uint64_t warmup)
@@ -172,12 +172,12 @@ class Statistics {
 
   /// `sent` is when send() was called. Records with the same send time all use the first one's latency, which saves
   /// clock reads.
-  void acknowledged(TimePoint sent, std::size_t bytes) {
+  void onAcknowledged(TimePoint sent, std::size_t bytes) {
     if (sent != burst_.sent || hasWarmup_) beginBurst(sent);
     ++burst_.records;
     burst_.bytes += bytes;
   }
-  void failed(const Error& error) {
+  void onFailed(const Error& error) {
     ++failures_;
     if (error.code() != ErrorCode::Closed && failures_ <= kMaxErrorsShown) reportError(error.message());
   }
@@ -309,9 +309,9 @@ void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t cou
     producer.send({.topic = topic, .value = value},
                   [&statistics, now, bytes = value.size()](const RecordMetadata&, const Error& error) {
                     if (error)
-                      statistics.failed(error);
+                      statistics.onFailed(error);
                     else
-                      statistics.acknowledged(now, bytes);
+                      statistics.onAcknowledged(now, bytes);
                   });
     transactions.afterSend(now);
   }

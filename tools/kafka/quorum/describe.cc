@@ -37,14 +37,14 @@ std::string replicasText(const QuorumInfo& quorum, const std::vector<ReplicaStat
   return text + "]";
 }
 
-std::string timeText(std::optional<std::int64_t> time, std::optional<std::int64_t> now, std::string_view what) {
+std::string timeText(std::optional<std::int64_t> time, std::optional<std::int64_t> now, std::string_view fieldName) {
   if (!time) return "-1";
   if (!now) return std::to_string(*time);
   if (*time <= 0 || *time > *now)
     throw ToolError(
         fmt::format("Error while computing relative time, possible drift in system clock.\n"
                     "Current timestamp is {}, {} timestamp is {}",
-                    *now, what, *time));
+                    *now, fieldName, *time));
   return fmt::format("{} ms ago", *now - *time);
 }
 

@@ -75,8 +75,8 @@ struct Controller {
 
 Controller controllerOf(const PropertyMap& properties) {
   constexpr std::string_view hint = " Is this a valid controller configuration file?";
-  const auto fail = [&](std::string_view what) {
-    throw ToolError(fmt::format("{} configuration file.{}", what, hint));
+  const auto fail = [&](std::string_view problem) {
+    throw ToolError(fmt::format("{} configuration file.{}", problem, hint));
   };
   const config::BrokerConfig node = serverConfigOf(properties);
   if (!node.isSet("node.id") && !node.isSet("broker.id")) fail("node.id not found in");

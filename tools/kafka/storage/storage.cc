@@ -123,20 +123,20 @@ void format(const Arguments& arguments) {
   print(metadataText(metadata));
   const std::string_view release = protocol::findMetadataVersion(level)->name;
   for (const std::string& path : empty) {
-    raft::DirectoryFormat how{{clusterId, nodeId, Uuid::random(systemRandom())}, {}};
+    raft::DirectoryFormat directoryFormat{{clusterId, nodeId, Uuid::random(systemRandom())}, {}};
     std::string_view kind = "data directory";
     if (path == metadataPath) {
       kind = quorum.voters ? "dynamic metadata directory" : "metadata directory";
-      if (config::isController(node)) how.metadata = metadata;
+      if (config::isController(node)) directoryFormat.metadata = metadata;
       if (quorum.voters)
         for (const auto& voter : quorum.voters->voters)
           if (voter.voterId == nodeId) {
             kind = "dynamic metadata voter directory";
-            how.owner.directoryId = voter.voterDirectoryId;
+            directoryFormat.owner.directoryId = voter.voterDirectoryId;
           }
     }
     print(fmt::format("Formatting {} {} with metadata.version {}.\n", kind, path, release));
-    const Status done = raft::formatDirectory(log::systemDisk(), path, how, systemClock().wallMillis());
+    const Status done = raft::formatDirectory(log::systemDisk(), path, directoryFormat, systemClock().wallMillis());
     if (!done) throw ToolError("Error while writing meta.properties file " + path + ": " + done.error().context());
   }
 }

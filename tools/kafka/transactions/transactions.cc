@@ -83,8 +83,8 @@ TopicPartition requiredPartition(const Arguments& arguments) {
 
 std::vector<ProducerState> producersOf(Admin& admin, const TopicPartition& partition,
                                        std::optional<std::int32_t> broker) {
-  const std::string where = broker ? fmt::format("broker {}", *broker) : "leader";
-  return attempt(fmt::format("describe producers for partition {} on {}", partition.toString(), where),
+  const std::string source = broker ? fmt::format("broker {}", *broker) : "leader";
+  return attempt(fmt::format("describe producers for partition {} on {}", partition.toString(), source),
                  [&] { return admin.describeProducers({partition}, {.nodeId = broker}).values.at(partition).get(); });
 }
 

@@ -76,7 +76,7 @@ void VerifiableEvents::recordData(const ConsumerRecord<std::string_view, std::st
   write(line);
 }
 
-void VerifiableEvents::recordsConsumed(std::size_t count, const std::vector<ConsumedRange>& ranges) {
+void VerifiableEvents::printRecordsConsumed(std::size_t count, const std::vector<ConsumedRange>& ranges) {
   EventJson partitions = EventJson::array();
   for (const ConsumedRange& range : ranges) {
     partitions.push_back(EventJson{{"topic", range.partition.topic},
@@ -90,7 +90,7 @@ void VerifiableEvents::recordsConsumed(std::size_t count, const std::vector<Cons
   write(line);
 }
 
-void VerifiableEvents::offsetsCommitted(const OffsetMap& offsets, const Error& error) {
+void VerifiableEvents::printOffsetsCommitted(const OffsetMap& offsets, const Error& error) {
   EventJson list = EventJson::array();
   for (const auto& [partition, committed] : offsets)
     list.push_back(
@@ -102,18 +102,18 @@ void VerifiableEvents::offsetsCommitted(const OffsetMap& offsets, const Error& e
   write(line);
 }
 
-void VerifiableEvents::offsetResetStrategySet(const std::string& strategy) {
+void VerifiableEvents::printOffsetResetStrategySet(const std::string& strategy) {
   Line line("offset_reset_strategy_set");
   write(line.set("offsetResetStrategy", strategy));
 }
 
-void VerifiableEvents::recordsAcquired(const AcknowledgedOffsets& offsets) {
+void VerifiableEvents::printRecordsAcquired(const AcknowledgedOffsets& offsets) {
   Line line("records_consumed");
   write(line.setOffsets(offsets));
 }
 
-void VerifiableEvents::offsetsAcknowledged(const AcknowledgedOffsets& offsets, const Error& error,
-                                           const std::optional<TypeCounts>& counts) {
+void VerifiableEvents::printOffsetsAcknowledged(const AcknowledgedOffsets& offsets, const Error& error,
+                                                const std::optional<TypeCounts>& counts) {
   Line line("offsets_acknowledged");
   line.setOffsets(offsets).set("success", !error);
   if (error) line.set("error", error.message());

@@ -42,27 +42,27 @@ class VerifiableEvents {
   /// Lines go to `descriptor`; `now` is milliseconds since 1970.
   VerifiableEvents(int descriptor, Now now) : now_(std::move(now)), out_(descriptor) {}
 
-  void startupComplete() { bare("startup_complete"); }
-  void shutdownRequested() { bare("shutdown_requested"); }
-  void shutdownComplete() { bare("shutdown_complete"); }
+  void printStartupComplete() { bare("startup_complete"); }
+  void printShutdownRequested() { bare("shutdown_requested"); }
+  void printShutdownComplete() { bare("shutdown_complete"); }
 
   void sendSucceeded(Text key, std::string_view value, const RecordMetadata& sent);
   void sendFailed(std::string_view topic, Text key, std::string_view value, const Error& error);
   void toolData(std::int64_t sent, std::int64_t acked, std::int64_t targetThroughput, double averageThroughput);
 
-  void partitionsAssigned(const TopicPartitions& partitions) { assignment("partitions_assigned", partitions); }
-  void partitionsRevoked(const TopicPartitions& partitions) { assignment("partitions_revoked", partitions); }
+  void printPartitionsAssigned(const TopicPartitions& partitions) { assignment("partitions_assigned", partitions); }
+  void printPartitionsRevoked(const TopicPartitions& partitions) { assignment("partitions_revoked", partitions); }
   void recordData(const ConsumerRecord<std::string_view, std::string_view>& record);
   /// As in Kafka, `count` is the number that poll() returned, even if --max-messages excludes some from the ranges.
-  void recordsConsumed(std::size_t count, const std::vector<ConsumedRange>& ranges);
-  void offsetsCommitted(const OffsetMap& offsets, const Error& error);
+  void printRecordsConsumed(std::size_t count, const std::vector<ConsumedRange>& ranges);
+  void printOffsetsCommitted(const OffsetMap& offsets, const Error& error);
 
   using TypeCounts = std::map<std::string, std::int64_t>;  ///< by "ACCEPT", "RELEASE", ...
-  void offsetResetStrategySet(const std::string& strategy);
-  /// The share consumer's form of recordsConsumed(), which lists every offset.
-  void recordsAcquired(const AcknowledgedOffsets& offsets);
-  void offsetsAcknowledged(const AcknowledgedOffsets& offsets, const Error& error,
-                           const std::optional<TypeCounts>& counts);
+  void printOffsetResetStrategySet(const std::string& strategy);
+  /// The share consumer's form of printRecordsConsumed(), which lists every offset.
+  void printRecordsAcquired(const AcknowledgedOffsets& offsets);
+  void printOffsetsAcknowledged(const AcknowledgedOffsets& offsets, const Error& error,
+                                const std::optional<TypeCounts>& counts);
 
   [[nodiscard]] bool failed() const;
 

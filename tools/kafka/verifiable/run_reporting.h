@@ -10,7 +10,7 @@ namespace klamm::tools {
 template <class Consumer, class Read>
 int runReporting(Consumer& consumer, VerifiableEvents& events, std::optional<Millis> closeTimeout, Read read) {
   const StopSignal stop([](void* waiting) noexcept { static_cast<Consumer*>(waiting)->wakeup(); }, &consumer);
-  events.startupComplete();
+  events.printStartupComplete();
   try {
     read();
   } catch (const WakeupException&) {
@@ -18,11 +18,11 @@ int runReporting(Consumer& consumer, VerifiableEvents& events, std::optional<Mil
     reportError(error.what());
   }
   const bool wasStopped = stop.stopped() != 0;
-  if (wasStopped) events.shutdownRequested();
+  if (wasStopped) events.printShutdownRequested();
   // As in Kafka's tool, only signals affect the exit code.
   static_cast<void>(closeConsumer(consumer, stop, closeTimeout));
-  events.shutdownComplete();
-  if (!wasStopped) events.shutdownRequested();
+  events.printShutdownComplete();
+  if (!wasStopped) events.printShutdownRequested();
   return wasStopped ? stop.exitCode() : 0;
 }
 

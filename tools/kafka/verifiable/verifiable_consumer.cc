@@ -75,8 +75,8 @@ PropertyMap verifiableConsumerProperties(const Arguments& arguments) {
 class PrintingListener final : public RebalanceListener {
  public:
   explicit PrintingListener(VerifiableEvents& events) : events_(events) {}
-  void onPartitionsRevoked(const TopicPartitions& partitions) override { events_.partitionsRevoked(partitions); }
-  void onPartitionsAssigned(const TopicPartitions& partitions) override { events_.partitionsAssigned(partitions); }
+  void onPartitionsRevoked(const TopicPartitions& partitions) override { events_.printPartitionsRevoked(partitions); }
+  void onPartitionsAssigned(const TopicPartitions& partitions) override { events_.printPartitionsAssigned(partitions); }
 
  private:
   VerifiableEvents& events_;
@@ -129,7 +129,7 @@ class VerifiableConsumerLoop {
       offsets[partition] = {.offset = range.maxOffset + 1};
       ranges.push_back(std::move(range));
     }
-    events_.recordsConsumed(records.count(), ranges);
+    events_.printRecordsConsumed(records.count(), ranges);
     return offsets;
   }
 
@@ -151,10 +151,10 @@ class VerifiableConsumerLoop {
     } catch (const FencedInstanceIdException&) {
       throw;
     } catch (const KafkaException& error) {
-      events_.offsetsCommitted(offsets, error.error());
+      events_.printOffsetsCommitted(offsets, error.error());
       return;
     }
-    events_.offsetsCommitted(offsets, {});
+    events_.printOffsetsCommitted(offsets, {});
   }
 
   TextConsumer& consumer_;

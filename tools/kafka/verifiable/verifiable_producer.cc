@@ -149,9 +149,9 @@ int runVerifiableProducer(const Arguments& arguments) {
   VerifiableProducerLoop loop(producer, events, std::move(settings));
   const StopSignal stop;
   const auto started = std::chrono::steady_clock::now();
-  events.startupComplete();
+  events.printStartupComplete();
   runUntilStopped(stop, [&loop] { loop.run(); }, [&loop] { loop.interrupt(); });
-  events.shutdownComplete();
+  events.printShutdownComplete();
   const double seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - started).count();
   events.toolData(loop.sent(), loop.acked(), throughput, static_cast<double>(loop.acked()) / seconds);
   return stop.stopped() != 0 ? stop.exitCode() : 0;

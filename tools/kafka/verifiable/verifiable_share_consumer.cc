@@ -84,7 +84,7 @@ class VerifiableShareConsumerLoop {
         if (verbose_) events_.recordData(record);
       }
       for (auto& [partition, list] : offsets) std::ranges::sort(list);
-      events_.recordsAcquired(offsets);
+      events_.printRecordsAcquired(offsets);
       if (events_.failed()) return;  // the report was lost, so closing must release these records
       if (isExplicit()) applyPattern(consumer, offsets);
       if (mode_ == "async") consumer.commitAsync();
@@ -121,7 +121,7 @@ class VerifiableShareConsumerLoop {
         if (error || sent.type != AcknowledgeType::Renew) entries.erase(at);
       }
     }
-    events_.offsetsAcknowledged(offsets, error, isExplicit() && !error ? std::optional(counts) : std::nullopt);
+    events_.printOffsetsAcknowledged(offsets, error, isExplicit() && !error ? std::optional(counts) : std::nullopt);
   }
 
   VerifiableEvents& events_;
@@ -153,7 +153,7 @@ int runVerifiableShareConsumer(const Arguments& arguments) {
       Admin admin(clientConfig(properties, ClientKind::Admin));
       const AlterConfigOp change{.name = "share.auto.offset.reset", .value = reset};
       admin.incrementalAlterConfigs({{{ConfigResource::Type::Group, group}, {change}}}).all.get();
-      events.offsetResetStrategySet(reset);
+      events.printOffsetResetStrategySet(reset);
     }
     consumer.subscribe({topic});
     loop.run(consumer);

@@ -117,8 +117,8 @@ Node itemAt(Node schema, std::size_t index) {
   return index < first.size() ? &first[index] : others;
 }
 
-std::string undecided(std::string_view what) {
-  return fmt::format("cannot judge {}; to register the schema anyway, set the compatibility level to NONE", what);
+std::string undecided(std::string_view construct) {
+  return fmt::format("cannot judge {}; to register the schema anyway, set the compatibility level to NONE", construct);
 }
 
 class JsonComparison : private SchemaFacts {
@@ -129,7 +129,7 @@ class JsonComparison : private SchemaFacts {
     try {
       compare("#", reader, {writer});
     } catch (const Undecidable& stop) {
-      problems_.push_back(path_ + ": " + undecided(stop.what));
+      problems_.push_back(path_ + ": " + undecided(stop.construct));
     }
     return std::move(problems_);
   }
@@ -144,7 +144,7 @@ class JsonComparison : private SchemaFacts {
       problems_.push_back(std::move(problem));
   }
 
-  void cannotJudge(std::string_view what) { report(undecided(what)); }
+  void reportUndecided(std::string_view construct) { report(undecided(construct)); }
 
   /// Returns true if `check` finds no problem. Reports nothing.
   template <class Check>
@@ -233,7 +233,7 @@ class JsonComparison : private SchemaFacts {
       return;
     }
     if (choice.key == "oneOf" && shape.fromAnyOf && shape.all("oneOf").empty()) {
-      cannotJudge(R"(a change from "anyOf" to "oneOf")");
+      reportUndecided(R"(a change from "anyOf" to "oneOf")");
       return;
     }
     for (Node candidate : candidates)  // most alternatives are unchanged, and this finds them cheaply
@@ -300,7 +300,7 @@ class JsonComparison : private SchemaFacts {
       if (canonicalText(*other) == canonicalText(*pattern)) return;
     if (shape.value && matches(pattern->text, shape.value->text)) return;
     if (!written.empty()) {
-      cannotJudge(R"(a change of "pattern")");
+      reportUndecided(R"(a change of "pattern")");
       return;
     }
     report(fmt::format("only the reader requires the pattern {}", canonicalText(*pattern)));
@@ -405,7 +405,7 @@ class JsonComparison : private SchemaFacts {
       for (Node list : patterns)
         for (const JsonTree& written : list->items)
           if (!passes([&] { compare("", &read, {&written}); }))
-            cannotJudge(fmt::format("whether the patterns '{}' and '{}' overlap", read.key, written.key));
+            reportUndecided(fmt::format("whether the patterns '{}' and '{}' overlap", read.key, written.key));
     }
   }
 
@@ -439,7 +439,7 @@ class JsonComparison : private SchemaFacts {
       };
       if (std::all_of(keywords.begin(), keywords.end(), isUnchanged)) return;
     }
-    cannotJudge(fmt::format("a change of \"{}\"", *keywords.begin()));
+    reportUndecided(fmt::format("a change of \"{}\"", *keywords.begin()));
   }
 
   void checkOthers(Node reader, const Shape& shape) {
@@ -451,7 +451,7 @@ class JsonComparison : private SchemaFacts {
     // The meaning of these depends on the rest of the schema, which has changed.
     for (const char* keyword : {"unevaluatedProperties", "unevaluatedItems", "$dynamicRef", "$recursiveRef"})
       if (Node value = memberOf(reader, keyword); value && !isTrue(value))
-        cannotJudge(fmt::format("a change to a schema with \"{}\"", keyword));
+        reportUndecided(fmt::format("a change to a schema with \"{}\"", keyword));
   }
 
   std::vector<std::string> problems_;

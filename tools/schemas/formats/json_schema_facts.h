@@ -46,7 +46,7 @@ struct Shape {
 class SchemaFacts {
  public:
   struct Undecidable {
-    std::string what = "schemas this complex";
+    std::string construct = "schemas this complex";
   };
   struct DepthGuard {
     explicit DepthGuard(int& counter) : depth(counter) {

@@ -43,13 +43,13 @@ struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorColle
 #define KLAMM_ON_ERROR RecordError
   using Text = absl::string_view;
 #endif
-  void KLAMM_ON_ERROR(int line, int column, Text what) override {
+  void KLAMM_ON_ERROR(int line, int column, Text problem) override {
     if (message.empty())
-      message = fmt::format("line {}, column {}: {}", line + firstLine, column + 1, std::string(what));
+      message = fmt::format("line {}, column {}: {}", line + firstLine, column + 1, std::string(problem));
   }
   void KLAMM_ON_ERROR(Text /*file*/, Text element, const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
-                      Text what) override {
-    if (message.empty()) message = std::string(element) + ": " + std::string(what);
+                      Text problem) override {
+    if (message.empty()) message = std::string(element) + ": " + std::string(problem);
   }
 #undef KLAMM_ON_ERROR
 

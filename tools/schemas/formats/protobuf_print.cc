@@ -117,10 +117,10 @@ class ProtoPrinter {
       for (int i = 0; i < proto_.dependency_size(); ++i)
         if (kinds[i] == kind) lines.push_back(fmt::format("import {}{};", kind, protoLiteral(proto_.dependency(i))));
     if (!lines.empty()) out_ += '\n';
-    unordered(std::move(lines));
+    printUnordered(std::move(lines));
   }
 
-  void unordered(std::vector<std::string> lines) {
+  void printUnordered(std::vector<std::string> lines) {
     if (normalize_) std::sort(lines.begin(), lines.end());
     for (const std::string& text : lines) line(text);
   }
@@ -194,7 +194,7 @@ class ProtoPrinter {
 
   void body(const pb::Descriptor& type, const pb::DescriptorProto& proto) {
     optionLines(type.options(), type.full_name());
-    reserved(proto, 1, Field::kMaxNumber);
+    printReserved(proto, 1, Field::kMaxNumber);
     const auto fields = ordered(fieldsOf(type));
     const auto extended = childrenOf(type, &pb::Descriptor::extension, type.extension_count());
     Scope scope{childrenOf(type, &pb::Descriptor::nested_type, type.nested_type_count()), proto.nested_type()};
@@ -268,12 +268,12 @@ class ProtoPrinter {
 
   /// `excess` is 1 if the ranges exclude their ends.
   template <class Proto>
-  void reserved(const Proto& proto, int excess, int max) {
+  void printReserved(const Proto& proto, int excess, int max) {
     std::vector<std::string> lines;
     for (const auto& range : proto.reserved_range())
       lines.push_back("reserved " + rangeText(range.start(), std::int64_t{range.end()} - excess, max) + ";");
     for (const std::string& name : proto.reserved_name()) lines.push_back("reserved " + protoLiteral(name) + ";");
-    unordered(std::move(lines));
+    printUnordered(std::move(lines));
   }
 
   void enumeration(const pb::EnumDescriptor& type) {
@@ -281,7 +281,7 @@ class ProtoPrinter {
     type.CopyTo(&proto);
     open("enum " + proto.name());
     optionLines(type.options(), type.full_name());
-    reserved(proto, 0, std::numeric_limits<int>::max());
+    printReserved(proto, 0, std::numeric_limits<int>::max());
     auto values = childrenOf(type, &pb::EnumDescriptor::value, type.value_count());
     if (normalize_) {  // the first value is the default, and the first alias is the name
       std::sort(values.begin() + 1, values.end(), [](const auto* a, const auto* b) {
@@ -331,9 +331,10 @@ std::string defaultJsonName(std::string_view name) {
 }
 
 std::string typeOf(const Field& field) {
-  const auto plain = [](const Field& of) {
-    if (of.type() == Field::TYPE_MESSAGE) return fmt::format(".{}", of.message_type()->full_name());
-    return of.enum_type() ? fmt::format(".{}", of.enum_type()->full_name()) : std::string(of.type_name());
+  const auto plain = [](const Field& typedField) {
+    if (typedField.type() == Field::TYPE_MESSAGE) return fmt::format(".{}", typedField.message_type()->full_name());
+    return typedField.enum_type() ? fmt::format(".{}", typedField.enum_type()->full_name())
+                                  : std::string(typedField.type_name());
   };
   if (!field.is_map()) return plain(field);
   return fmt::format("map<{}, {}>", plain(*field.message_type()->field(0)), plain(*field.message_type()->field(1)));

@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::uint16_t kDefaultPort = 9092;
 
-tl::unexpected<Error> invalid(std::string_view item, std::string_view why) {
-  return fail(ErrorCode::InvalidClientConfig, fmt::format("bootstrap.servers: '{}' {}", item, why));
+tl::unexpected<Error> invalid(std::string_view item, std::string_view reason) {
+  return fail(ErrorCode::InvalidClientConfig, fmt::format("bootstrap.servers: '{}' {}", item, reason));
 }
 
 /// Returns true if the last colon starts a port, as in "a:1" and "::1:9092", and is not part of an IPv6 address.

@@ -44,7 +44,8 @@ class StallLog {
   };
   /// A partition, or anything else that has a name.
   struct Subject {
-    Subject(const TopicPartition& of) noexcept : Subject(of.topic, of.partition) {}  // NOLINT(*-explicit-*)
+    Subject(const TopicPartition& topicPartition) noexcept
+        : Subject(topicPartition.topic, topicPartition.partition) {}  // NOLINT(*-explicit-*)
     explicit Subject(std::string_view text, std::int32_t index = -1) noexcept : name(text), partition(index) {}
     friend auto operator<=>(const Subject&, const Subject&) = default;
 

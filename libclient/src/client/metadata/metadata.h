@@ -104,7 +104,7 @@ class Metadata {
 
   /// Requests an update after an error such as NotLeaderOrFollower, an unknown topic or a lost leader. Waits at least
   /// retry.backoff.ms after the previous update.
-  virtual void requestUpdate(std::string_view why) = 0;
+  virtual void requestUpdate(std::string_view reason) = 0;
   /// Immediately applies the hints that have a newer epoch. `nodes` holds the new leaders' addresses.
   virtual void applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes) = 0;
 

@@ -63,8 +63,8 @@ void MetadataDriver::setAllTopics(bool all) {
   scheduleRunLocked();
 }
 
-void MetadataDriver::requestUpdate(std::string_view why) {
-  log_.debug("metadata: retrying: {}", why);
+void MetadataDriver::requestUpdate(std::string_view reason) {
+  log_.debug("metadata: retrying: {}", reason);
   MutexLock lock(mutex_);
   core_.requestUpdate();
   scheduleRunLocked();

@@ -29,7 +29,7 @@ class MetadataDriver final : public Metadata {
   void setTopics(std::vector<std::string> topics) override;
   void setTopicIds(std::vector<Uuid> ids) override;
   void setAllTopics(bool all) override;
-  void requestUpdate(std::string_view why) override;
+  void requestUpdate(std::string_view reason) override;
   void applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes) override;
   std::uint64_t addListener(Listener listener) override;
   void removeListener(std::uint64_t id) override;

@@ -8,11 +8,11 @@
 namespace klamm::client {
 
 std::string causeWithoutAddress(std::string_view address, const Error& reason) {
-  std::string why = causeOf(reason);
+  std::string explanation = causeOf(reason);
   for (const std::string& prefix : {std::string("connecting to "), std::string(address) + ": "}) {
-    if (why.starts_with(prefix)) why.erase(0, prefix.size());
+    if (explanation.starts_with(prefix)) explanation.erase(0, prefix.size());
   }
-  return why;
+  return explanation;
 }
 
 bool suggestsWrongAddress(const Error& reason) noexcept {

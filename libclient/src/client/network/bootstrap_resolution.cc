@@ -6,7 +6,7 @@
 
 namespace klamm::client {
 
-void BootstrapResolution::unresolved(NodeId node, TimePoint now, const Error& reason) {
+void BootstrapResolution::onUnresolved(NodeId node, TimePoint now, const Error& reason) {
   if (hasResolved_ || failure_ || timeout_ <= Duration::zero()) return;
   if (!since_) since_ = now;
   unresolved_.insert(node);

@@ -18,8 +18,8 @@ class BootstrapResolution {
   /// A `timeout` of zero means no limit.
   BootstrapResolution(std::size_t count, Duration timeout) : count_(count), timeout_(timeout) {}
 
-  void resolved() { hasResolved_ = hasResolved_ || !failure_; }
-  void unresolved(NodeId node, TimePoint now, const Error& reason);
+  void onResolved() { hasResolved_ = hasResolved_ || !failure_; }
+  void onUnresolved(NodeId node, TimePoint now, const Error& reason);
   /// Returns BootstrapResolutionFailed after the timeout, and no error before it.
   [[nodiscard]] const Error& failure() const noexcept { return failure_; }
 

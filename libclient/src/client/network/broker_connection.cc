@@ -205,7 +205,7 @@ void BrokerConnection::onDrained(net::Connection& connection) {
     if (!waiting_.empty()) wakeByLocked(nextWakeLocked());
   }
   if (ConnectionLog& stalls = owner_.connectionLog(); stalls.awaitsResponse())
-    stalls.responded(reporter_.address(), protocol::ApiKey::Produce, Millis(0), now);
+    stalls.onResponse(reporter_.address(), protocol::ApiKey::Produce, Millis(0), now);
   failCalls(std::move(failedCalls));
 }
 
@@ -223,28 +223,28 @@ void BrokerConnection::failCalls(FailedCalls failedCalls) {
 
 // ---- Time (loop thread) --------------------------------------------------------------------------------------------
 
-/// Ensures that drive() runs by `when`. Deadlines usually increase, so the existing timer is usually enough.
-void BrokerConnection::wakeByLocked(TimePoint when) {
-  if (when >= armedFor_) return;
+/// Ensures that drive() runs by `deadline`. Deadlines usually increase, so the existing timer is usually enough.
+void BrokerConnection::wakeByLocked(TimePoint deadline) {
+  if (deadline >= armedFor_) return;
   owner_.loop().post([self = shared_from_this()] { self->arm(); });  // arm() blocks on the lock that we hold
-  armedFor_ = when;
+  armedFor_ = deadline;
 }
 
 void BrokerConnection::arm() {
-  TimePoint when;
+  TimePoint deadline;
   {
     MutexLock lock(mutex_);
     if (closed_) return;
-    when = armedFor_;
+    deadline = armedFor_;
   }
   owner_.loop().cancel(timer_);
-  if (when <= owner_.loop().now()) {
+  if (deadline <= owner_.loop().now()) {
     drive();
     return;
   }
-  if (when == TimePoint::max()) return;
+  if (deadline == TimePoint::max()) return;
   // The timer keeps the connection alive, so its calls still finish if the owner drops a broker that left the cluster.
-  timer_ = owner_.loop().schedule(when, [self = shared_from_this()] { self->drive(); });
+  timer_ = owner_.loop().schedule(deadline, [self = shared_from_this()] { self->drive(); });
 }
 
 void BrokerConnection::drive() {
@@ -302,7 +302,7 @@ bool BrokerConnection::closeIdleLocked(TimePoint now) {
   if (idle <= Duration::zero() || !state_.isReady() || inFlight_.size() != 0 || !waiting_.empty()) return false;
   if (session_.isLoggingIn() || now - socket_->lastActive() < idle) return false;
   owner_.log().debug("connection to broker closed: idle");
-  state_.retired();
+  state_.onRetired();
   std::exchange(socket_, nullptr)->close(Error(ErrorCode::Cancelled, "idle"));
   return true;
 }
@@ -314,23 +314,23 @@ TimePoint BrokerConnection::earliestWaitingLocked() const {
 }
 
 TimePoint BrokerConnection::nextWakeLocked() const {
-  TimePoint when = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
-  if (!waiting_.empty()) when = std::min(when, earliestWaitingLocked());
+  TimePoint deadline = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
+  if (!waiting_.empty()) deadline = std::min(deadline, earliestWaitingLocked());
   const Duration idle = owner_.settings().connectionsMaxIdle;
-  if (session_.isLoggingIn() || awaitsCertificates_) return when;
+  if (session_.isLoggingIn() || awaitsCertificates_) return deadline;
   if (state_.isReady()) {
     const std::size_t limit =
         session_.isRenewalDue(clock_) || inFlight_.awaitsWrite() ? 1 : owner_.settings().maxInFlight;
-    if (!waiting_.empty() && inFlight_.size() < limit) when = std::min(when, throttledUntil_);
+    if (!waiting_.empty() && inFlight_.size() < limit) deadline = std::min(deadline, throttledUntil_);
     if (idle > Duration::zero()) {
       const TimePoint now = owner_.loop().now();
       const bool isBusy = inFlight_.size() != 0 || !waiting_.empty();
-      when = std::min(when, isBusy ? now + idle : std::max(socket_->lastActive() + idle, now + Millis(1)));
+      deadline = std::min(deadline, isBusy ? now + idle : std::max(socket_->lastActive() + idle, now + Millis(1)));
     }
   } else if (state_.state() == ConnectionState::State::Disconnected && (wantsConnection_ || !waiting_.empty())) {
-    when = std::min(when, state_.retryAt());
+    deadline = std::min(deadline, state_.retryAt());
   }
-  return when;
+  return deadline;
 }
 
 // ---- Setting up ----------------------------------------------------------------------------------------------------
@@ -358,7 +358,7 @@ void BrokerConnection::startConnecting(FailedCalls& failedCalls) {
   options.tls = settings.tls;
   options.route = settings.route;
   options.firstAddress = attempts_++;
-  setupTimeout_ = state_.connecting(owner_.random());
+  setupTimeout_ = state_.startConnecting(owner_.random());
   socket_ = owner_.transport().connect(*endpoint, options, owner_.loop().now() + setupTimeout_, shared_from_this());
   scheduleSlowConnectWarning(socket_.get(), owner_.loop().now() + kSlowConnect);
 }
@@ -367,7 +367,7 @@ void BrokerConnection::onOpen(net::Connection& connection) {
   {
     MutexLock lock(mutex_);
     if (socket_.get() != &connection) return;
-    state_.opened();
+    state_.onOpened();
     ++owner_.counters().created;
     // As in Java, a connection that needs a login is still being set up.
     negotiationDeadline_ =
@@ -436,8 +436,8 @@ void BrokerConnection::onVersions(const Buffer& frame) {
     return;
   }
   auto versions = std::make_shared<const NodeVersions>(*response);
-  owner_.versionsLearned(node_, versions);
-  owner_.connectionLog().reached(node_, reporter_.address(), owner_.loop().now());
+  owner_.onVersionsLearned(node_, versions);
+  owner_.connectionLog().onReached(node_, reporter_.address(), owner_.loop().now());
   bool hasLoggedIn = false;
   {
     MutexLock lock(mutex_);
@@ -460,7 +460,7 @@ void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socke
     MutexLock lock(mutex_);
     if (socket_ != socket) return;
     isNew = !state_.isReady();
-    if (isNew) state_.ready();
+    if (isNew) state_.onReady();
     lastFailure_ = Error();
     negotiationDeadline_ = TimePoint::max();
     socket_->setMaxFrame(owner_.settings().maxResponse);
@@ -470,7 +470,7 @@ void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socke
     session_.scheduleRenewal();
   }
   failCalls(std::move(failedCalls));
-  if (isNew) owner_.connectionReady(channel_);
+  if (isNew) owner_.onConnectionReady(channel_);
 }
 
 // ---- Renewed certificates ------------------------------------------------------------------------------------------
@@ -633,7 +633,7 @@ void BrokerConnection::onFrameBegun(net::Connection& connection, BytesView front
     call = request->call.get();  // safe: only this thread removes calls
     version = request->version;
   }
-  call->begun(front, version);
+  call->onResponseBegun(front, version);
 }
 
 void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffer& frame) {
@@ -642,7 +642,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
   reporter_.logResponse(request, outcome, frame.size());
   const bool countsAgainstNode =
       request.anyNode ? outcome.refusal != ErrorCode::None : suggestsIsolation(outcome.refusal);
-  if (countsAgainstNode) owner_.requestRefused(node_);
+  if (countsAgainstNode) owner_.onRequestRefused(node_);
   FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
@@ -695,7 +695,7 @@ void BrokerConnection::handleLoss(Error reason, bool keepsWaiting) {
     lastFailure_ = wasReady ? Error() : reason;
   }
   reporter_.logLoss(reason, {.wasReady = wasReady && !mayNeedLogin, .wasLoggingIn = wasLoggingIn});
-  owner_.connectionLost(node_, reason);
+  owner_.onConnectionLost(node_, reason);
   failCalls(std::move(failedCalls));
   for (Submission& submission : rerouted) owner_.submitElsewhere(std::move(submission));
 }
@@ -707,33 +707,33 @@ void BrokerConnection::handleLossLocked(const Error& reason, TimePoint now, Fail
   auto unsent = std::exchange(waiting_, {});
   socket_->close(reason);
   socket_.reset();
-  state_.disconnected(now, owner_.random());
-  if (session_.isLoggingIn()) state_.loginFailed(now);
+  state_.onDisconnected(now, owner_.random());
+  if (session_.isLoggingIn()) state_.onLoginFailed(now);
   session_ = {};
   negotiationDeadline_ = TimePoint::max();
   throttledUntil_ = {};
   const bool keepsReason = reason.fatal() || reason.code() == ErrorCode::NetworkException;
-  const Error why = keepsReason ? reason : Error(ErrorCode::NetworkException, reason.message());
+  const Error callError = keepsReason ? reason : Error(ErrorCode::NetworkException, reason.message());
   for (auto& request : sent) {
     const bool late = request.stalledAt <= now;
-    failedCalls.push_back({std::move(request.call), late ? noResponse() : why});
+    failedCalls.push_back({std::move(request.call), late ? noResponse() : callError});
   }
-  rerouteOrFail(std::move(unsent), why, failedCalls, rerouted);
+  rerouteOrFail(std::move(unsent), callError, failedCalls, rerouted);
 }
 
-void BrokerConnection::rerouteOrFail(std::deque<Submission> waiting, const Error& why, FailedCalls& failedCalls,
+void BrokerConnection::rerouteOrFail(std::deque<Submission> waiting, const Error& callError, FailedCalls& failedCalls,
                                      std::vector<Submission>& rerouted) {
   for (Submission& submission : waiting) {
-    if (submission.anyNode && !why.fatal()) {
-      submission.lastFailure = why;
+    if (submission.anyNode && !callError.fatal()) {
+      submission.lastFailure = callError;
       rerouted.push_back(std::move(submission));
     } else {
-      failedCalls.push_back({std::move(submission.call), why});
+      failedCalls.push_back({std::move(submission.call), callError});
     }
   }
 }
 
-void BrokerConnection::giveUpWaiting(const Error& why, FailedCalls& failedCalls) {
+void BrokerConnection::giveUpWaiting(const Error& callError, FailedCalls& failedCalls) {
   std::vector<Submission> rerouted;
   std::deque<Submission> unsent;
   {
@@ -741,21 +741,21 @@ void BrokerConnection::giveUpWaiting(const Error& why, FailedCalls& failedCalls)
     wantsConnection_ = false;
     unsent = std::exchange(waiting_, {});
   }
-  rerouteOrFail(std::move(unsent), why, failedCalls, rerouted);
+  rerouteOrFail(std::move(unsent), callError, failedCalls, rerouted);
   for (Submission& submission : rerouted) owner_.submitElsewhere(std::move(submission));
 }
 
-void BrokerConnection::releaseAnyNodeCalls(const Error& why) {
+void BrokerConnection::releaseAnyNodeCalls(const Error& callError) {
   FailedCalls failedCalls;
   {
     MutexLock lock(mutex_);
-    for (auto& call : inFlight_.abandonAnyNodeCalls()) failedCalls.push_back({std::move(call), why});
+    for (auto& call : inFlight_.abandonAnyNodeCalls()) failedCalls.push_back({std::move(call), callError});
   }
   failCalls(std::move(failedCalls));
-  rerouteAnyNodeCalls(why);
+  rerouteAnyNodeCalls(callError);
 }
 
-void BrokerConnection::rerouteAnyNodeCalls(const Error& why) {
+void BrokerConnection::rerouteAnyNodeCalls(const Error& callError) {
   std::deque<Submission> unsent;
   {
     MutexLock lock(mutex_);
@@ -767,7 +767,7 @@ void BrokerConnection::rerouteAnyNodeCalls(const Error& why) {
     }
   }
   for (Submission& submission : unsent) {
-    submission.lastFailure = why;
+    submission.lastFailure = callError;
     owner_.submitElsewhere(std::move(submission));
   }
 }
@@ -788,7 +788,7 @@ void BrokerConnection::shutDown(const Error& reason) {
     if (closed_) return;
     closed_ = reason;
     if (socket_) std::exchange(socket_, nullptr)->close(reason);
-    if (state_.state() != ConnectionState::State::Disconnected) state_.retired();
+    if (state_.state() != ConnectionState::State::Disconnected) state_.onRetired();
   }
   owner_.loop().cancel(timer_);
   while (const std::unique_ptr<Call> call = takeOldestCall()) {
@@ -801,8 +801,8 @@ void BrokerConnection::shutDown(const Error& reason) {
 
 // ---- Warnings about delays -----------------------------------------------------------------------------------------
 
-void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint when) {
-  owner_.loop().schedule(when, [this, weak = weak_from_this(), attempt] {
+void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint deadline) {
+  owner_.loop().schedule(deadline, [this, weak = weak_from_this(), attempt] {
     const auto self = weak.lock();
     if (!self || !owner_.log().enabled(LogLevel::Warn)) return;
     bool awaitsCredential = false;
@@ -816,7 +816,7 @@ void BrokerConnection::scheduleSlowConnectWarning(const net::Connection* attempt
       reporter_.logSlowCredential();
       return;
     }
-    owner_.connectionLog().unreachable(reporter_.address(), "no response", now, /*isStillTrying=*/true);
+    owner_.connectionLog().onUnreachable(reporter_.address(), "no response", now, /*isStillTrying=*/true);
     scheduleSlowConnectWarning(attempt, now + ConnectionLog::kCheckInterval);
   });
 }
@@ -852,7 +852,7 @@ void BrokerConnection::checkForStall() {
   scheduleStallCheck();
   const TimePoint now = owner_.loop().now();
   if (now - dueAt >= ConnectionLog::kCheckInterval)
-    owner_.connectionLog().waiting(reporter_.address(), api, dueAt, now);
+    owner_.connectionLog().onWaiting(reporter_.address(), api, dueAt, now);
 }
 
 }  // namespace klamm::client

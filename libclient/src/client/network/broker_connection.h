@@ -44,9 +44,9 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void disconnect(Error reason);
   void disconnectIfIdle(Error reason);
   /// Reroutes the unsent kAnyNode calls. The other calls stay. Loop thread only.
-  void rerouteAnyNodeCalls(const Error& why = {});
+  void rerouteAnyNodeCalls(const Error& callError = {});
   /// Also fails the kAnyNode calls in flight.
-  void releaseAnyNodeCalls(const Error& why);
+  void releaseAnyNodeCalls(const Error& callError);
   /// Fails all current and future calls with `reason`. Loop thread only.
   void shutDown(const Error& reason);
   [[nodiscard]] ConnectionStatus status() const;
@@ -78,7 +78,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void completeWrittenLocked() KLAMM_REQUIRES(mutex_);
   void flushLocked(TimePoint now, FailedCalls& failedCalls) KLAMM_REQUIRES(mutex_);
 
-  void wakeByLocked(TimePoint when) KLAMM_REQUIRES(mutex_);
+  void wakeByLocked(TimePoint deadline) KLAMM_REQUIRES(mutex_);
   void arm();
   void drive();
   [[nodiscard]] TimePoint expiryLocked(const Submission& waiting) const KLAMM_REQUIRES(mutex_);
@@ -90,9 +90,9 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void handleLossLocked(const Error& reason, TimePoint now, FailedCalls& failedCalls, std::vector<Submission>& rerouted)
       KLAMM_REQUIRES(mutex_);
   /// Reroutes the calls that any node can serve and fails the others.
-  static void rerouteOrFail(std::deque<Submission> waiting, const Error& why, FailedCalls& failedCalls,
+  static void rerouteOrFail(std::deque<Submission> waiting, const Error& callError, FailedCalls& failedCalls,
                             std::vector<Submission>& rerouted);
-  void giveUpWaiting(const Error& why, FailedCalls& failedCalls) KLAMM_EXCLUDES(mutex_);
+  void giveUpWaiting(const Error& callError, FailedCalls& failedCalls) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
   /// With `keepsWaiting`, the unsent calls wait for the next connection.
   void handleLoss(Error reason, bool keepsWaiting = false);
@@ -112,8 +112,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void onResponse(InFlightRequests::Request request, const Buffer& frame);
   static void failCalls(FailedCalls failedCalls);
 
-  /// Reports the connection attempt from `when` on, because an unreachable address can take a long time to fail.
-  void scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint when);
+  /// Reports the connection attempt from `deadline` on, because an unreachable address can take a long time to fail.
+  void scheduleSlowConnectWarning(const net::Connection* attempt, TimePoint deadline);
   /// Makes checkForStall() report the oldest request periodically, until none is in flight.
   void startStallChecksLocked() noexcept KLAMM_REQUIRES(mutex_);
   void scheduleStallCheck();

@@ -92,7 +92,7 @@ class Call {
                                                    const ClientId& clientId) = 0;
   /// Receives the first part of a large response that is still arriving. Called zero or more times before decode(),
   /// each time with more bytes.
-  virtual void begun(BytesView /*front*/, std::int16_t /*version*/) {}
+  virtual void onResponseBegun(BytesView /*front*/, std::int16_t /*version*/) {}
   /// The result of decoding, as far as it affects the connection.
   struct Outcome {
     Error broken = {};                    ///< set if decoding failed, which makes the connection unusable

@@ -34,24 +34,25 @@ ConnectionLog::ConnectionLog(const Log& log, const ClientSettings& settings)
                        .advice = "raise its producer_byte_rate, consumer_byte_rate or request_percentage",
                        .memory = StallLog::kWarnAfter}) {}
 
-void ConnectionLog::unreachable(const std::string& address, const std::string& why, TimePoint now, bool isStillTrying) {
+void ConnectionLog::onUnreachable(const std::string& address, const std::string& reason, TimePoint now,
+                                  bool isStillTrying) {
   if (hasReachedBroker_) {
-    connects_.fail(StallLog::Subject(address), {ErrorCode::None, why}, now);
+    connects_.fail(StallLog::Subject(address), {ErrorCode::None, reason}, now);
     return;
   }
   if (!log_.enabled(LogLevel::Warn)) return;
   const std::string line =
-      atStart_.pass(fmt::format("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", why), now);
+      atStart_.pass(fmt::format("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", reason), now);
   if (!line.empty()) log_.warn("{}", line);
 }
 
-void ConnectionLog::reached(NodeId node, const std::string& address, TimePoint now) {
+void ConnectionLog::onReached(NodeId node, const std::string& address, TimePoint now) {
   hasReachedBroker_ |= node >= 0;
   connects_.succeed(StallLog::Subject(address), now);
   log_.debug("connected to node {} at {}", node, address);
 }
 
-void ConnectionLog::waiting(const std::string& address, protocol::ApiKey api, TimePoint since, TimePoint now) {
+void ConnectionLog::onWaiting(const std::string& address, protocol::ApiKey api, TimePoint since, TimePoint now) {
   if (waitsForGroup(api)) {
     rebalances_.fail(StallLog::Subject(address),
                      {ErrorCode::None,
@@ -66,7 +67,7 @@ void ConnectionLog::waiting(const std::string& address, protocol::ApiKey api, Ti
                   now, {.since = since});
 }
 
-void ConnectionLog::responded(const std::string& address, protocol::ApiKey api, Millis throttle, TimePoint now) {
+void ConnectionLog::onResponse(const std::string& address, protocol::ApiKey api, Millis throttle, TimePoint now) {
   const StallLog::Subject broker(address);
   if (waitsForGroup(api)) rebalances_.succeed(broker, now);
   if (!responses_.isEmpty()) responses_.succeed(StallLog::Subject(requestSubject(address, api)), now);

@@ -24,15 +24,15 @@ class ConnectionLog {
 
   /// Until the client has reached a broker other than a bootstrap address, the likely cause is a wrong setting, and
   /// this warns at once. After that it may be a restart, so only a lasting failure causes a warning.
-  void unreachable(const std::string& address, const std::string& why, TimePoint now, bool isStillTrying = false);
-  void reached(NodeId node, const std::string& address, TimePoint now);
+  void onUnreachable(const std::string& address, const std::string& reason, TimePoint now, bool isStillTrying = false);
+  void onReached(NodeId node, const std::string& address, TimePoint now);
   /// Reports that a request is due since `since`. For a join, that is when it was sent.
-  void waiting(const std::string& address, protocol::ApiKey api, TimePoint since, TimePoint now);
-  /// Returns true if responded() has anything to do for a response without a throttle time.
+  void onWaiting(const std::string& address, protocol::ApiKey api, TimePoint since, TimePoint now);
+  /// Returns true if onResponse() has anything to do for a response without a throttle time.
   [[nodiscard]] bool awaitsResponse() const noexcept {
     return !responses_.isEmpty() || !rebalances_.isEmpty() || !throttles_.isEmpty();
   }
-  void responded(const std::string& address, protocol::ApiKey api, Millis throttle, TimePoint now);
+  void onResponse(const std::string& address, protocol::ApiKey api, Millis throttle, TimePoint now);
 
  private:
   const Log log_;

@@ -57,17 +57,17 @@ class ConnectionOwner {
   [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node, Channel channel) const = 0;
   /// Returns the cluster id that the node must confirm, or nullopt to skip the check.
   [[nodiscard]] virtual std::optional<std::string> clusterToConfirm(NodeId node) const = 0;
-  virtual void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) = 0;
+  virtual void onVersionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) = 0;
   /// Called when a new connection can carry requests.
-  virtual void connectionReady(Channel channel) = 0;
+  virtual void onConnectionReady(Channel channel) = 0;
   /// Called when a different broker responds at the node's address.
   virtual void rebootstrap() = 0;
   /// Returns `reason`, or an error that points to the advertised address if the node has never responded there.
   [[nodiscard]] virtual Error explainFailure(NodeId node, Error reason) = 0;
   /// Called when a connection fails or is lost, before submitElsewhere() reroutes its unsent requests.
-  virtual void connectionLost(NodeId node, const Error& reason) = 0;
+  virtual void onConnectionLost(NodeId node, const Error& reason) = 0;
   /// Called for a retriable error that another node might not give, before the call completes.
-  virtual void requestRefused(NodeId node) = 0;
+  virtual void onRequestRefused(NodeId node) = 0;
   /// Reroutes an unsent kAnyNode call because this node is unreachable.
   virtual void submitElsewhere(Submission submission) = 0;
 };

@@ -53,7 +53,7 @@ void ConnectionReporter::logResponse(const InFlightRequests::Request& request, c
   ConnectionLog& stalls = owner_.connectionLog();
   try {
     if (outcome.throttleMs > 0 || stalls.awaitsResponse())
-      stalls.responded(address(), api, Millis(outcome.throttleMs), owner_.loop().now());
+      stalls.onResponse(address(), api, Millis(outcome.throttleMs), owner_.loop().now());
     if (!owner_.log().enabled(LogLevel::Debug)) return;
     const ErrorCode error = outcome.broken ? outcome.broken.code() : request.call->firstError();
     owner_.log().debug("{}: received {} v{} #{} from node {} after {:.1f} ms{}{}{}", owner_.settings().clientId,
@@ -76,7 +76,7 @@ void ConnectionReporter::logLoss(const Error& reason, Phase phase) const {
   else if (phase.wasReady)
     owner_.log().info("broker {}: disconnected: {}", name(), reason.message());
   else if (reason.code() != ErrorCode::Cancelled)
-    owner_.connectionLog().unreachable(address(), causeWithoutAddress(address(), reason), owner_.loop().now());
+    owner_.connectionLog().onUnreachable(address(), causeWithoutAddress(address(), reason), owner_.loop().now());
 }
 
 Error ConnectionReporter::loginError(ErrorCode code, const Error& cause) const {

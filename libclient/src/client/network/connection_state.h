@@ -13,10 +13,10 @@ namespace klamm::client {
 
 /// A connection cycles through these states:
 ///
-///     Disconnected                   -> Connecting     connecting()
-///     Connecting                     -> Negotiating    opened()
-///     Negotiating                    -> Ready          ready()
-///     Connecting, Negotiating, Ready -> Disconnected   disconnected() or retired()
+///     Disconnected                   -> Connecting     startConnecting()
+///     Connecting                     -> Negotiating    onOpened()
+///     Negotiating                    -> Ready          onReady()
+///     Connecting, Negotiating, Ready -> Disconnected   onDisconnected() or onRetired()
 ///
 /// TLS is part of Connecting; the SASL login is part of Negotiating. Every disconnect starts a backoff. A failure
 /// before Ready increases both the backoff and the next setup timeout. Reaching Ready resets them.
@@ -52,27 +52,27 @@ class ConnectionState {
   [[nodiscard]] std::uint32_t failures() const noexcept { return failures_; }
 
   /// Starts an attempt and returns its setup timeout. Requires mayConnect().
-  [[nodiscard]] Duration connecting(Random& random) noexcept {
+  [[nodiscard]] Duration startConnecting(Random& random) noexcept {
     kStates.move(state_, State::Connecting);
     return timing_.setup.after(failures_ + 1, random);
   }
-  void opened() noexcept { kStates.move(state_, State::Negotiating); }
-  void ready() noexcept {
+  void onOpened() noexcept { kStates.move(state_, State::Negotiating); }
+  void onReady() noexcept {
     kStates.move(state_, State::Ready);
     failures_ = 0;
   }
-  void disconnected(TimePoint now, Random& random) noexcept {
+  void onDisconnected(TimePoint now, Random& random) noexcept {
     if (state_ != State::Ready) ++failures_;
     kStates.move(state_, State::Disconnected);
     retryAt_ = now + timing_.reconnect.after(failures_, random);
   }
-  /// Follows disconnected(). Logins cost the broker more than connections do, so their backoff has a minimum.
-  void loginFailed(TimePoint now) noexcept {
+  /// Follows onDisconnected(). Logins cost the broker more than connections do, so their backoff has a minimum.
+  void onLoginFailed(TimePoint now) noexcept {
     constexpr ExponentialBackoff kMinimum{Millis(100), Millis(800)};
     if (failures_ > 0) retryAt_ = std::max(retryAt_, now + kMinimum.after(failures_));
   }
   /// Records an idle close, which does not count as a failure and needs no backoff.
-  void retired() noexcept { kStates.move(state_, State::Disconnected); }
+  void onRetired() noexcept { kStates.move(state_, State::Disconnected); }
 
  private:
   Timing timing_;

@@ -72,10 +72,10 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
       self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
       return;
     }
-    std::string why = self->client_->refusal();
-    if (why.empty()) why = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
+    std::string reason = self->client_->refusal();
+    if (reason.empty()) reason = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
     options.done(fail(loginErrorOf(response->errorCode),
-                      fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(why))));
+                      fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(reason))));
   };
   options_.send(makeCall(protocol::SaslAuthenticateRequest{Buffer::copyOf(message)}, {.timeout = options_.timeout},
                          std::move(onResponse)));

@@ -59,7 +59,7 @@ void failOnLoop(net::Loop& loop, std::unique_ptr<Call> call, Error error) {
 }  // namespace
 
 /// A node that may get a kAnyNode call.
-struct SocketNetworkClient::Candidate {
+struct SocketNetworkClient::EligibleNode {
   NodeId id;
   RecentFailures failures;
   std::array<std::shared_ptr<BrokerConnection>, kChannels> connections;
@@ -281,7 +281,7 @@ NetworkStats SocketNetworkClient::stats() const {
 }
 
 /// A call that any node can serve must not keep waiting for another node's handshake, since that node may be frozen.
-void SocketNetworkClient::connectionReady(Channel channel) {
+void SocketNetworkClient::onConnectionReady(Channel channel) {
   if (channel != Channel::General) return;
   for (const auto& connection : allConnections()) {
     const ConnectionStatus status = connection->status();
@@ -289,7 +289,7 @@ void SocketNetworkClient::connectionReady(Channel channel) {
   }
 }
 
-void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
+void SocketNetworkClient::onConnectionLost(NodeId node, const Error& reason) {
   if (isAuthenticationFailure(reason)) ++counters_.failedAuthentications;
   if (isDirect(node)) return;
   if (reason.code() == ErrorCode::RequestTimedOut) onTimeout(node);
@@ -299,9 +299,9 @@ void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
   }
   MutexLock lock(mutex_);
   if (reason.code() == ErrorCode::ResolveFailed)
-    bootstrapResolution_.unresolved(node, loop().now(), reason);
+    bootstrapResolution_.onUnresolved(node, loop().now(), reason);
   else
-    bootstrapResolution_.resolved();
+    bootstrapResolution_.onResolved();
 }
 
 void SocketNetworkClient::onBrokerLost(NodeId node) {
@@ -326,16 +326,16 @@ void SocketNetworkClient::onTimeout(NodeId node) {
     general->releaseAnyNodeCalls(Error(ErrorCode::NetworkException, "another request to the broker timed out"));
 }
 
-void SocketNetworkClient::requestRefused(NodeId node) {
+void SocketNetworkClient::onRequestRefused(NodeId node) {
   const TimePoint now = loop().now();
   MutexLock lock(mutex_);
   if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.failures.refusedAt = now;
 }
 
-void SocketNetworkClient::versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) {
+void SocketNetworkClient::onVersionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) {
   MutexLock lock(mutex_);
   lastFailure_ = Error();
-  bootstrapResolution_.resolved();
+  bootstrapResolution_.onResolved();
   const auto at = brokers_.find(node);
   if (at == brokers_.end()) return;
   at->second.versions = std::move(versions);
@@ -447,8 +447,8 @@ ConnectionStatus SocketNetworkClient::status(NodeId node, Channel channel) const
   return connection ? connection->status() : ConnectionStatus();
 }
 
-std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() const {
-  std::vector<Candidate> found;
+std::vector<SocketNetworkClient::EligibleNode> SocketNetworkClient::candidates() const {
+  std::vector<EligibleNode> found;
   MutexLock lock(mutex_);
   for (const auto& [id, broker] : brokers_) {
     if (!broker.isAddressSuspect && !broker.isOmitted && !isDirect(id))
@@ -460,14 +460,14 @@ std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() co
 /// Picks the broker with the best NodeReadiness, breaking ties at random. If no known broker can be reached, the
 /// bootstrap addresses become candidates again (metadata.recovery.strategy=rebootstrap).
 NodeId SocketNetworkClient::leastLoaded() {
-  std::vector<Candidate> known = candidates();
+  std::vector<EligibleNode> known = candidates();
   const bool allFail =
       !known.empty() && known.front().id >= 0 &&
       std::all_of(known.begin(), known.end(), [](const auto& candidate) { return candidate.isUnreachable(); });
   if (settings_.rebootstrap && (allFail || known.empty())) {
     log_.info("bootstrapping again: no known broker can be reached");
     // A consumer may have recovered without ever using its general connections again.
-    if (onRebootstrap_ && std::ranges::none_of(known, &Candidate::isConnected)) onRebootstrap_();
+    if (onRebootstrap_ && std::ranges::none_of(known, &EligibleNode::isConnected)) onRebootstrap_();
     {
       MutexLock lock(mutex_);
       addBootstrapLocked();
@@ -477,7 +477,7 @@ NodeId SocketNetworkClient::leastLoaded() {
   const TimePoint now = loop().now();
   std::optional<Rank> best;
   std::optional<Rank> spare;
-  for (const Candidate& candidate : known) {
+  for (const EligibleNode& candidate : known) {
     const auto [readiness, place] = candidate.rank(now);
     const Rank rank{.readiness = readiness, .place = place, .tieBreaker = random_.next(), .node = candidate.id};
     best = std::min(best.value_or(rank), rank);

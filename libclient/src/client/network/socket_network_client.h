@@ -64,10 +64,10 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node, Channel channel) const override;
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
   [[nodiscard]] Error explainFailure(NodeId node, Error reason) override;
-  void connectionLost(NodeId node, const Error& reason) override;
-  void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) override;
-  void connectionReady(Channel channel) override;
-  void requestRefused(NodeId node) override;
+  void onConnectionLost(NodeId node, const Error& reason) override;
+  void onVersionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) override;
+  void onConnectionReady(Channel channel) override;
+  void onRequestRefused(NodeId node) override;
   void submitElsewhere(Submission submission) override;
 
  private:
@@ -93,8 +93,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] std::shared_ptr<BrokerConnection> existing(NodeId node, Channel channel) const;
   /// Includes the connections to removed brokers.
   [[nodiscard]] std::vector<std::shared_ptr<BrokerConnection>> allConnections() const;
-  struct Candidate;
-  [[nodiscard]] std::vector<Candidate> candidates() const;
+  struct EligibleNode;
+  [[nodiscard]] std::vector<EligibleNode> candidates() const;
   void onBrokerLost(NodeId node);
   void onTimeout(NodeId node);
   void checkAddressMap(const std::vector<Node>& nodes);

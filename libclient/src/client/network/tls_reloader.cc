@@ -76,8 +76,9 @@ void TlsReloader::notifyWaiters() {
   for (const auto& done : released) done();
 }
 
-void TlsReloader::warnOnce(const std::string& why) {
-  if (!std::exchange(hasWarned_, true)) log_.warn("cannot reload the TLS files, so the old ones stay in use: {}", why);
+void TlsReloader::warnOnce(const std::string& reason) {
+  if (!std::exchange(hasWarned_, true))
+    log_.warn("cannot reload the TLS files, so the old ones stay in use: {}", reason);
 }
 
 void TlsReloader::shutDown() noexcept {

@@ -45,7 +45,7 @@ class TlsReloader {
  private:
   void read();
   void notifyWaiters();
-  void warnOnce(const std::string& why);
+  void warnOnce(const std::string& reason);
 
   const std::shared_ptr<const net::TlsContext> context_;
   net::Loop& loop_;

@@ -78,7 +78,7 @@ bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
   PartitionState* state =
       shared_.subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
   if (state == nullptr) return false;
-  SubscriptionState::consumed(*state, fetched.position(), fetched.epoch());
+  SubscriptionState::onConsumed(*state, fetched.position(), fetched.epoch());
   if (const auto lag = state->lag(settings_.fetch.readCommitted))
     shared_.metrics.lag.add(static_cast<double>(*lag), shared_.polledAt());
   if (!fetched.drained()) return true;

@@ -26,7 +26,7 @@ class ClientThread final : public DriverThread {
                               .clock = client_->loop().clock(),
                               .random = systemRandom(),
                               .log = client_->log(),
-                              .wakeAt = [this](TimePoint when) { wakeAt(when); },
+                              .wakeAt = [this](TimePoint deadline) { wakeAt(deadline); },
                               .onRecords = [this] { spareTimer_.restart(); }}) {
     client_->onFailure([&shared](const Error& error) { shared.fail(error); });
   }
@@ -40,12 +40,12 @@ class ClientThread final : public DriverThread {
   void stop() override { client_->close(); }
 
  private:
-  void wakeAt(TimePoint when) {
-    if (when == wakeAt_ && timer_ != 0) return;
+  void wakeAt(TimePoint deadline) {
+    if (deadline == wakeAt_ && timer_ != 0) return;
     if (timer_ != 0) client_->loop().cancel(std::exchange(timer_, 0));
-    wakeAt_ = when;
-    if (when == TimePoint::max()) return;
-    timer_ = client_->loop().schedule(when, [this] {
+    wakeAt_ = deadline;
+    if (deadline == TimePoint::max()) return;
+    timer_ = client_->loop().schedule(deadline, [this] {
       timer_ = 0;
       driver_.run();
     });

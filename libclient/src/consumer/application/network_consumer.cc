@@ -342,7 +342,7 @@ Duration NetworkConsumer::idlePollInterval() const noexcept {
 
 NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
   PollWork work{.now = now, .isPollable = shared_->subscriptions.type() != SubscriptionType::None};
-  const auto runAgainBy = [&work](TimePoint when) { work.due = std::min(work.due, when); };
+  const auto runAgainBy = [&work](TimePoint deadline) { work.due = std::min(work.due, deadline); };
   if (closing_.isClosed() || shared_->failed) {
     runAgainBy(kNow);
     return work;
@@ -507,9 +507,9 @@ void NetworkConsumer::rearm() noexcept {
   const TimePoint due = hasRecords ? kNow : std::min(work.due, readyBy_);
   const bool listens = work.isPollable || closing_.hasBegun();
   shared_->loopIsWaiting = listens && due != kNow;
-  ready_->readyAt(due);
+  ready_->setReadyAt(due);
   // wakeup() takes no lock, so its signal may have just been overwritten.
-  if (work.isPollable && !closing_.hasBegun() && shared_->wakeupRequested.load()) ready_->readyAt(kNow);
+  if (work.isPollable && !closing_.hasBegun() && shared_->wakeupRequested.load()) ready_->setReadyAt(kNow);
 }
 
 // ---- commits --------------------------------------------------------------------------------------------------------

@@ -188,7 +188,8 @@ void Reconciler::runAssignor() {
   if (isIdle() || link_.isStopped()) return;
   std::optional<MemberAssignments> assignments;
   if (result && *result) assignments = std::move(**result);
-  link_.call([id, assignments = std::move(assignments)](ConsumerDriver& driver) { driver.assigned(id, assignments); });
+  link_.call(
+      [id, assignments = std::move(assignments)](ConsumerDriver& driver) { driver.onAssigned(id, assignments); });
   const std::exception_ptr thrown = current_.thrown;
   endEvent();
   if (thrown) std::rethrow_exception(thrown);

@@ -60,7 +60,7 @@ class Reconciler {
 
   void setListener(std::shared_ptr<RebalanceListener> listener) noexcept { listener_ = std::move(listener); }
   /// Makes the current or the next poll() call ConsumerDriver::join.
-  void requestJoin(JoinReason why) noexcept { dueJoin_ = std::max(dueJoin_, why); }
+  void requestJoin(JoinReason reason) noexcept { dueJoin_ = std::max(dueJoin_, reason); }
   /// Calls requestJoin() if the membership waits for a poll.
   void takeJoinRequest();
 

@@ -50,7 +50,7 @@ struct SharedSignals {
   /// signal after unlocking, because the woken thread takes the lock immediately.
   [[nodiscard]] bool change() KLAMM_REQUIRES(mutex) {
     ++changes;
-    if (std::exchange(loopIsWaiting, false)) ready.load()->readyAt(ReadySignal::kNow);
+    if (std::exchange(loopIsWaiting, false)) ready.load()->setReadyAt(ReadySignal::kNow);
     return std::exchange(waiting, false);
   }
   void notify() KLAMM_REQUIRES(mutex) {
@@ -60,7 +60,7 @@ struct SharedSignals {
   void requestWakeup() noexcept {
     wakeupRequested.store(true);
     wake.signal();
-    if (ReadySignal* signal = ready.load()) signal->readyAt(ReadySignal::kNow);
+    if (ReadySignal* signal = ready.load()) signal->setReadyAt(ReadySignal::kNow);
   }
 };
 

@@ -77,7 +77,7 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
   hooks.rebalancing = [membership] { return membership->rebalancing(); };
   hooks.failure = [membership] { return membership->failure(); };
   hooks.refused = [membership, &clock = context.clock](ErrorCode code, std::int32_t generation) {
-    membership->commitRefused(code, generation, clock.now());
+    membership->onCommitRefused(code, generation, clock.now());
   };
   hooks.validity = [&shared, &metadata = context.metadata](const TopicPartition& partition, std::int64_t offset,
                                                            Uuid& readFrom) {
@@ -180,7 +180,7 @@ ConsumerDriver::ConsumerDriver(const ConsumerSettings& settings, ConsumerShared&
       shared_(shared),
       context_(std::move(context)),
       coordinator_(context_.coordinators, settings.group.groupId, settings.group.requestTimeout,
-                   [this](const Status& status) { coordinatorChanged(status); }),
+                   [this](const Status& status) { onCoordinatorChanged(status); }),
       membership_(makeMembership(settings, context_.random)),
       commits_(makeCommits(settings, shared, context_, coordinator_, membership_.get(), [this] { run(); })),
       queries_(querySettings(settings), lookupContext()),
@@ -200,7 +200,7 @@ LookupContext ConsumerDriver::lookupContext() {
 
 void ConsumerDriver::listenToMetadata() {
   metadataListener_ = context_.metadata.addListener(
-      lifetime_.guard([this](const client::Snapshot& cluster) { clusterChanged(cluster); }));
+      lifetime_.guard([this](const client::Snapshot& cluster) { onClusterChanged(cluster); }));
 }
 
 ConsumerDriver::~ConsumerDriver() { context_.metadata.removeListener(metadataListener_); }
@@ -287,13 +287,13 @@ void ConsumerDriver::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
   }
 }
 
-void ConsumerDriver::clusterChanged(const client::Snapshot& cluster) {
+void ConsumerDriver::onClusterChanged(const client::Snapshot& cluster) {
   const TimePoint now = context_.clock.now();
   if (followsPattern()) matchPattern(*cluster, now);
   raiseTopicErrors(*cluster);
-  if (settings_.hasGroup) membership_->clusterChanged(cluster, now);
-  positions_.clusterChanged(*cluster);
-  queries_.clusterChanged(*cluster);
+  if (settings_.hasGroup) membership_->onClusterChanged(cluster, now);
+  positions_.onClusterChanged(*cluster);
+  queries_.onClusterChanged(*cluster);
   run();
 }
 
@@ -478,7 +478,8 @@ void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   FetchCall::StartCallback onStart;
   FetchCall::PreviewCallback onPreview;
   if (!isCatchUp) {
-    onStart = lifetime_.guard([this, node = request.node] { fetcher_.firstBytesArrived(node, context_.clock.now()); });
+    onStart =
+        lifetime_.guard([this, node = request.node] { fetcher_.onFirstBytesArrived(node, context_.clock.now()); });
     onPreview =
         lifetime_.guard([this, node = request.node](const FetchPreview& preview) { onFetchPreview(node, preview); });
   }
@@ -506,7 +507,7 @@ void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, Time
   if (const Error error = lost ? response.error() : Error(response->errorCode)) {
     const MutexLock lock(shared_.mutex);
     // A failed catch-up says nothing about the session's idle partitions, and no response would end their stall.
-    if (&fetcher == &fetcher_) log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
+    if (&fetcher == &fetcher_) log_.onFetchFailed(shared_.subscriptions.partitions(), node, error, now);
     if (lost && needsReport(error)) shared_.raise(error);
   }
   // Verifies the checksums outside the lock.
@@ -539,12 +540,12 @@ void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, Time
 
 void ConsumerDriver::runMembership(TimePoint now) {
   const auto node = coordinator_.node();
-  if (node && !coordinatorWasKnown_) membership_->coordinatorFound(now);
-  if (!node && coordinatorWasKnown_) membership_->coordinatorLost();
+  if (node && !coordinatorWasKnown_) membership_->onCoordinatorFound(now);
+  if (!node && coordinatorWasKnown_) membership_->onCoordinatorLost();
   coordinatorWasKnown_ = node.has_value();
-  membership_->polled(shared_.polledAt());
+  membership_->onPolled(shared_.polledAt());
   GroupActions actions = membership_->poll(now);
-  log_.polled(*membership_, actions);
+  log_.onPolled(*membership_, actions);
   publishEvents(std::move(actions.events));
   if (actions.forgetCoordinator && node) {
     coordinator_.markUnknown(*node);
@@ -574,7 +575,7 @@ void ConsumerDriver::runLeave(TimePoint now) {
     LeaveRequest pending = std::move(*leave_);
     leave_.reset();
     std::visit([&](auto& request) { sendLeave(std::move(request), *node); }, pending);
-    requestFinished();
+    onRequestFinished();
   } else if (isClosing_ && (now >= leaveBy_ || coordinator_.isLookupFailing())) {
     dropLeave();
   } else if (isClosing_) {
@@ -586,7 +587,7 @@ void ConsumerDriver::dropLeave() {
   if (!leave_) return;
   leave_.reset();
   context_.log.info("group '{}': cannot leave without a coordinator; the session will expire", settings_.group.groupId);
-  requestFinished();
+  onRequestFinished();
 }
 
 /// Hands events to the next poll().
@@ -671,7 +672,7 @@ void ConsumerDriver::sendLeave(protocol::LeaveGroupRequest request, client::Node
         }
         return built;
       },
-      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { requestFinished(); }));
+      options, lifetime_.guard([this](Result<protocol::LeaveGroupResponse>) { onRequestFinished(); }));
   ++pendingAtClose_;
 }
 
@@ -681,15 +682,15 @@ void ConsumerDriver::sendLeave(protocol::ConsumerGroupHeartbeatRequest request, 
   options.minVersion = kFirstStableHeartbeat;
   context_.network.send<protocol::ConsumerGroupHeartbeatRequest>(
       node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this](Result<protocol::ConsumerGroupHeartbeatResponse>) { requestFinished(); }));
+      lifetime_.guard([this](Result<protocol::ConsumerGroupHeartbeatResponse>) { onRequestFinished(); }));
   ++pendingAtClose_;
 }
 
-void ConsumerDriver::coordinatorChanged(const Status& status) {
+void ConsumerDriver::onCoordinatorChanged(const Status& status) {
   const TimePoint now = context_.clock.now();
   if (!status) {
     context_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
-    membership_->coordinatorFailed(status.error(), now);
+    membership_->onCoordinatorFailed(status.error(), now);
     dropLeave();
     if (!status.error().retriable() && commits_) commits_->fail(status.error());
   }
@@ -709,14 +710,14 @@ void ConsumerDriver::acknowledge(const GroupEvent& event) {
     const MutexLock lock(shared_.mutex);
     shared_.metrics.onRebalanceDone(context_.clock.now());
   }
-  log_.revoked(event.revoked);
+  log_.onRevoked(event.revoked);
   commits_->release(event.revokesAll ? nullptr : &event.revoked);
   membership_->acknowledge(event.id, context_.clock.now());
   if (!event.rejoins) run();  // otherwise join() follows, with any new subscription
 }
 
-void ConsumerDriver::assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments) {
-  membership_->assigned(event, assignments, context_.clock.now());
+void ConsumerDriver::onAssigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments) {
+  membership_->onAssigned(event, assignments, context_.clock.now());
   run();
 }
 
@@ -752,7 +753,7 @@ void ConsumerDriver::close(GroupMembershipOperation operation, std::function<voi
   onClosed_ = std::move(done);
   run();
   closeSessions();
-  requestFinished();
+  onRequestFinished();
 }
 
 void ConsumerDriver::closeSessions() {
@@ -767,7 +768,7 @@ void ConsumerDriver::closeSessions() {
     ++pendingAtClose_;
     context_.network.send<protocol::FetchRequest>(
         request.node, channel, std::move(request.body), options,
-        lifetime_.guard([this](Result<protocol::FetchResponse>) { requestFinished(); }));
+        lifetime_.guard([this](Result<protocol::FetchResponse>) { onRequestFinished(); }));
   }
 }
 

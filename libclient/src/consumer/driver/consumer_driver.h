@@ -83,7 +83,7 @@ class ConsumerDriver {
   /// The application has applied a Reconcile or Lose event.
   void acknowledge(const GroupEvent& event);
   /// The application has handled a Lead event. There are no assignments if the assignor failed.
-  void assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments);
+  void onAssigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments);
   void rebalance(const std::string& reason);
   /// Leaves the group without waiting. `departures` is the new value of ConsumerShared::departures.
   void leave(const std::string& reason, std::uint64_t departures);
@@ -101,8 +101,8 @@ class ConsumerDriver {
   /// timeout.
   void close(GroupMembershipOperation operation, std::function<void()> done);
   /// Fails the commits that were never sent. Call it after the I/O thread has stopped.
-  void failUnsentCommits(const Error& why) {
-    if (commits_) commits_->failCommits(why);
+  void failUnsentCommits(const Error& reason) {
+    if (commits_) commits_->failCommits(reason);
   }
 
  private:
@@ -133,14 +133,14 @@ class ConsumerDriver {
   void onFetchPreview(client::NodeId node, const FetchPreview& preview);
   void onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
                        Result<protocol::FetchResponse> response);
-  void coordinatorChanged(const Status& status);
-  void clusterChanged(const client::Snapshot& cluster);
+  void onCoordinatorChanged(const Status& status);
+  void onClusterChanged(const client::Snapshot& cluster);
   void matchPattern(const client::ClusterSnapshot& cluster, TimePoint now);
   void raiseTopicErrors(const client::ClusterSnapshot& cluster);
   void updateTopicsOfInterest();
   void updateTopicIds(std::vector<Uuid> ids);
-  void runAgainBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
-  void requestFinished() {
+  void runAgainBy(TimePoint deadline) { wakeAt_ = std::min(wakeAt_, deadline); }
+  void onRequestFinished() {
     KLAMM_CHECK(pendingAtClose_ > 0);
     --pendingAtClose_;
     finishClose();

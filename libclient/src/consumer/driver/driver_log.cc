@@ -24,8 +24,8 @@ DriverLog::DriverLog(const Log& log, const std::string& groupId)
                         .advice = "the coordinator removes a member after session.timeout.ms, or after the broker's "
                                   "group.consumer.session.timeout.ms with group.protocol=consumer"}) {}
 
-void DriverLog::fetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error,
-                            TimePoint now) {
+void DriverLog::onFetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error,
+                              TimePoint now) {
   for (const auto& [name, state] : partitions) {
     if (state.sessionNode == node) fetches_.fail(name, error, now, {.node = node});
   }
@@ -66,14 +66,14 @@ void DriverLog::checkTransactions(const AssignedPartitions& partitions, TimePoin
   }
 }
 
-void DriverLog::revoked(const TopicPartitions& partitions) {
+void DriverLog::onRevoked(const TopicPartitions& partitions) {
   for (const TopicPartition& partition : partitions) {
     fetches_.forget(partition);
     transactions_.forget(partition);
   }
 }
 
-void DriverLog::polled(const Membership& membership, const GroupActions& actions) {
+void DriverLog::onPolled(const Membership& membership, const GroupActions& actions) {
   if (!actions.loss.empty()) log_.warn("lost the membership of {}: {}", group_, actions.loss);
   const std::string_view before = std::exchange(state_, membership.stateName());
   if (before != state_) log_.debug("{}: {} -> {}", group_, before, state_);

@@ -21,15 +21,15 @@ class DriverLog {
   DriverLog(const Log& log, const std::string& groupId);
 
   /// Reports a Fetch that has failed as a whole.
-  void fetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error, TimePoint now);
+  void onFetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error, TimePoint now);
   void onFetchResponse(const Fetcher::ValidatedResponse& response, client::NodeId node, TimePoint now);
   /// Reports the partitions that have no leader, or do not exist in their topic.
   void checkLeaders(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster, TimePoint now);
   /// Reports the partitions in which an open transaction holds back a read_committed consumer. Cheap to call often.
   void checkTransactions(const AssignedPartitions& partitions, TimePoint now);
-  void revoked(const TopicPartitions& partitions);
+  void onRevoked(const TopicPartitions& partitions);
 
-  void polled(const Membership& membership, const GroupActions& actions);
+  void onPolled(const Membership& membership, const GroupActions& actions);
   void groupResponse(protocol::ApiKey api, client::NodeId node, const Error& error, TimePoint now);
 
  private:

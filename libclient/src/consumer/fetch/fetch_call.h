@@ -27,7 +27,7 @@ class FetchCall final : public client::TypedCall<protocol::FetchRequest> {
         onPreview_(std::move(onPreview)) {}
 
   [[nodiscard]] Result<const protocol::FetchRequest*> request(std::int16_t) override { return &request_; }
-  void begun(BytesView front, std::int16_t version) override {
+  void onResponseBegun(BytesView front, std::int16_t version) override {
     if (!onPreview_) return;
     if (!preview_) {
       preview_.emplace(version);

@@ -75,7 +75,7 @@ class FetchSession {
   /// Returns true if the last request listed every partition, as a session's first request does.
   [[nodiscard]] bool isFull() const noexcept { return full_; }
   /// Records that the response was lost.
-  void failed() noexcept { epoch_ = 0; }
+  void onFailed() noexcept { epoch_ = 0; }
   /// Finds a partition of the last request by its topic's name, or by the id if the name is empty. Returns null if the
   /// request did not have it.
   [[nodiscard]] const RequestedPartition* find(std::string_view topic, const Uuid& topicId,

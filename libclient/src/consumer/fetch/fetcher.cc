@@ -291,7 +291,7 @@ Fetcher::PartitionResult Fetcher::validatePartition(const RequestedPartition& re
   return result;
 }
 
-void Fetcher::firstBytesArrived(client::NodeId node, TimePoint now) {
+void Fetcher::onFirstBytesArrived(client::NodeId node, TimePoint now) {
   if (auto& request = brokers_[node].inFlight) request->firstBytesAt = now;
 }
 
@@ -363,7 +363,7 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
   if (!requested) return result;
   FetchSession& session = broker.session;
   if (!response) {
-    session.failed();
+    session.onFailed();
     broker.retryAt = now + settings_.retryBackoff;
     result.lostNode = node;
     result.timedOut = response.error().code() == ErrorCode::RequestTimedOut;

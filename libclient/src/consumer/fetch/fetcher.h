@@ -122,7 +122,7 @@ class Fetcher {
     TimePoint sentAt = {};
   };
   /// Notes that the first bytes of a response have arrived. Optional for a response that arrives in one piece.
-  void firstBytesArrived(client::NodeId node, TimePoint now);
+  void onFirstBytesArrived(client::NodeId node, TimePoint now);
   /// Handles the start of a response. Returns true if the next request to `node` need not wait for the rest.
   [[nodiscard]] bool onPreview(client::NodeId node, const FetchPreview& preview);
   [[nodiscard]] ValidatedResponse validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
@@ -215,7 +215,7 @@ class Fetcher {
   [[nodiscard]] bool applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer,
                                 TimePoint now) const;
   void queueError(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const;
-  void retryBy(TimePoint when) { retryAt_ = std::min(retryAt_, when); }
+  void retryBy(TimePoint deadline) { retryAt_ = std::min(retryAt_, deadline); }
 
   FetchSettings settings_;
   const Fetcher* main_;

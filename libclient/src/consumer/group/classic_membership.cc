@@ -68,7 +68,7 @@ void ClassicMembership::allowJoin(JoinData data, TimePoint) {
 void ClassicMembership::acknowledge(std::uint64_t event, TimePoint now) {
   if (event != awaited_) return;
   awaited_ = 0;
-  polled(now);  // only poll() applies events
+  onPolled(now);  // only poll() applies events
   if (state_ == State::Releasing || state_ == State::Silent) transitionTo(State::Joining);
 }
 
@@ -147,7 +147,7 @@ void ClassicMembership::fence(Error error) {
   emitFailure(std::move(error));
 }
 
-void ClassicMembership::clusterChanged(const client::Snapshot& cluster, TimePoint now) {
+void ClassicMembership::onClusterChanged(const client::Snapshot& cluster, TimePoint now) {
   cluster_ = cluster;
   if (state_ == State::Assigning)
     tryToAssign(now);
@@ -155,12 +155,12 @@ void ClassicMembership::clusterChanged(const client::Snapshot& cluster, TimePoin
     rejoin("cached metadata has changed");
 }
 
-void ClassicMembership::coordinatorFailed(const Error& why, TimePoint now) {
+void ClassicMembership::onCoordinatorFailed(const Error& reason, TimePoint now) {
   mayJoin_ = false;
-  Membership::coordinatorFailed(why, now);
+  Membership::onCoordinatorFailed(reason, now);
 }
 
-void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, TimePoint) {
+void ClassicMembership::onCommitRefused(ErrorCode code, std::int32_t generation, TimePoint) {
   if (generation != generation_ || state_ == State::Out) return;  // stale generation
   const Reaction reaction = client::reactionTo(ApiKey::OffsetCommit, code);
   if (reaction == Reaction::Fence)
@@ -202,12 +202,12 @@ void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
   auto* join = std::get_if<protocol::JoinGroupResponse>(&*response);
   if (join == nullptr) return;
   if (join->errorCode == ErrorCode::None)
-    joined(*join, now);
+    onJoined(*join, now);
   else
-    joinFailed(*join, now);
+    onJoinFailed(*join, now);
 }
 
-void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, TimePoint now) {
+void ClassicMembership::onJoinFailed(const protocol::JoinGroupResponse& response, TimePoint now) {
   const ErrorCode code = response.errorCode;
   if (code == ErrorCode::MemberIdRequired) {  // KIP-394: rejoin immediately with the assigned id
     const bool isSameAttempt = memberId_.empty() && joinedTopics_ == topics_;
@@ -235,7 +235,7 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
   }
 }
 
-void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint now) {
+void ClassicMembership::onJoined(protocol::JoinGroupResponse& response, TimePoint now) {
   const auto chosen = std::find_if(assignors_.begin(), assignors_.end(), [&](const NamedAssignor& assignor) {
     return assignor.name == response.protocolName;
   });
@@ -303,8 +303,8 @@ void ClassicMembership::tryToAssign(TimePoint now) {
   awaited_ = emit({.kind = GroupEvent::Kind::Lead, .task = std::make_shared<const AssignorTask>(std::move(task))});
 }
 
-void ClassicMembership::assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments,
-                                 TimePoint now) {
+void ClassicMembership::onAssigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments,
+                                   TimePoint now) {
   if (event != awaited_) return;
   if (!assignments) {
     rejoinReason_ = "the assignor failed";
@@ -386,12 +386,12 @@ void ClassicMembership::onSync(Result<GroupResponse> response, TimePoint now) {
   const auto* sync = std::get_if<protocol::SyncGroupResponse>(&*response);
   if (sync == nullptr) return;
   if (sync->errorCode == ErrorCode::None)
-    synced(*sync, now);
+    onSynced(*sync, now);
   else
-    syncFailed(sync->errorCode, now);
+    onSyncFailed(sync->errorCode, now);
 }
 
-void ClassicMembership::synced(const protocol::SyncGroupResponse& response, TimePoint now) {
+void ClassicMembership::onSynced(const protocol::SyncGroupResponse& response, TimePoint now) {
   if ((response.protocolType && *response.protocolType != kProtocolType) ||
       (response.protocolName && *response.protocolName != chosen_.name)) {
     failJoin(client::errorAbout(ErrorCode::InconsistentGroupProtocol, "SyncGroup of group '" + settings_.groupId + "'"),
@@ -426,7 +426,7 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
   if (joinedTopics_ != topics_)
     rejoin("the subscription has changed");
   else if (isLeader_ && cluster_)
-    clusterChanged(cluster_, now);  // it may have changed while the group synchronised
+    onClusterChanged(cluster_, now);  // it may have changed while the group synchronised
 }
 
 /// Takes no new partition. A cooperative member still gives up those that the group has taken away.
@@ -450,7 +450,7 @@ GroupEvent ClassicMembership::adopt(MemberAssignment assignment) {
   return event;
 }
 
-void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
+void ClassicMembership::onSyncFailed(ErrorCode code, TimePoint now) {
   const Reaction reaction = client::reactionTo(ApiKey::SyncGroup, code);
   ++failedSyncs_;
   const bool tooOften = failedSyncs_ > kSyncsWithoutBackoff;

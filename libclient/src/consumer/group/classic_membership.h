@@ -73,13 +73,13 @@ class ClassicMembership final : public Membership {
   void subscribe(const std::set<std::string>& topics, TimePoint now) override;
   void allowJoin(JoinData data, TimePoint now) override;
   void acknowledge(std::uint64_t event, TimePoint now) override;
-  void assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments, TimePoint now) override;
+  void onAssigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments, TimePoint now) override;
   void leave(const std::string& reason, GroupMembershipOperation operation) override;
   void rebalance(const std::string& reason) override;
-  void clusterChanged(const client::Snapshot& cluster, TimePoint now) override;
-  void coordinatorFailed(const Error& why, TimePoint now) override;
+  void onClusterChanged(const client::Snapshot& cluster, TimePoint now) override;
+  void onCoordinatorFailed(const Error& reason, TimePoint now) override;
   void onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response, TimePoint now) override;
-  void commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) override;
+  void onCommitRefused(ErrorCode code, std::int32_t generation, TimePoint now) override;
   [[nodiscard]] GroupActions poll(TimePoint now) override;
   [[nodiscard]] ConsumerGroupMetadata metadata() const override;
   [[nodiscard]] bool rebalancing() const noexcept override {
@@ -109,15 +109,15 @@ class ClassicMembership final : public Membership {
   void forgetGeneration();
 
   void onJoin(Result<GroupResponse> response, TimePoint now);
-  void joined(protocol::JoinGroupResponse& response, TimePoint now);
-  void joinFailed(const protocol::JoinGroupResponse& response, TimePoint now);
+  void onJoined(protocol::JoinGroupResponse& response, TimePoint now);
+  void onJoinFailed(const protocol::JoinGroupResponse& response, TimePoint now);
   void tryToAssign(TimePoint now);
   void onSync(Result<GroupResponse> response, TimePoint now);
-  void synced(const protocol::SyncGroupResponse& response, TimePoint now);
+  void onSynced(const protocol::SyncGroupResponse& response, TimePoint now);
   [[nodiscard]] GroupEvent adopt(MemberAssignment assignment);
   void rejectAssignment(const MemberAssignment& assignment);
   void onDescribe(Result<GroupResponse> response, TimePoint now);
-  void syncFailed(ErrorCode code, TimePoint now);
+  void onSyncFailed(ErrorCode code, TimePoint now);
   void onHeartbeat(Result<GroupResponse> response, TimePoint now);
 
   void sendJoin(GroupActions& actions, TimePoint now);

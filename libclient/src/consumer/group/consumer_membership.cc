@@ -71,7 +71,7 @@ void ConsumerMembership::allowJoin(JoinData, TimePoint now) {
 void ConsumerMembership::acknowledge(std::uint64_t event, TimePoint now) {
   if (event != awaited_) return;
   awaited_ = 0;
-  polled(now);  // only poll() applies events
+  onPolled(now);  // only poll() applies events
   if (state_ == State::Fenced) reset(State::Joining);
   if (state_ != State::Reconciling) return;
   kStates.move(state_, State::Stable);
@@ -85,7 +85,7 @@ void ConsumerMembership::leave(const std::string&, GroupMembershipOperation oper
   failed_ = {};
 }
 
-void ConsumerMembership::commitRefused(ErrorCode, std::int32_t generation, TimePoint now) {
+void ConsumerMembership::onCommitRefused(ErrorCode, std::int32_t generation, TimePoint now) {
   if (generation == epoch_) nextHeartbeat_ = std::min(nextHeartbeat_, now);  // its response tells what has happened
 }
 
@@ -94,16 +94,16 @@ void ConsumerMembership::onResponse(const PendingResponse::Ticket& ticket, Resul
   if (!response) checkCoordinator(response.error());
   if (!heartbeat_.end(ticket)) return;
   if (!response) {
-    refused(response.error(), now);
+    onRefused(response.error(), now);
     return;
   }
   const auto& body = std::get<protocol::ConsumerGroupHeartbeatResponse>(*response);
   if (body.errorCode != ErrorCode::None) {
-    refused(Error(body.errorCode, body.errorMessage.value_or("")), now);
+    onRefused(Error(body.errorCode, body.errorMessage.value_or("")), now);
     return;
   }
   if (body.memberEpoch <= 0) {
-    refused(Error(ErrorCode::FencedMemberEpoch), now);
+    onRefused(Error(ErrorCode::FencedMemberEpoch), now);
     return;
   }
   accept(body);
@@ -124,7 +124,7 @@ void ConsumerMembership::accept(const protocol::ConsumerGroupHeartbeatResponse& 
   target_ = std::move(target);
 }
 
-void ConsumerMembership::refused(const Error& error, TimePoint now) {
+void ConsumerMembership::onRefused(const Error& error, TimePoint now) {
   sendsAllFields_ = true;
   const ErrorCode code = error.code();
   const Error described = client::errorAbout(error, "heartbeat in group '" + settings_.groupId + "'");

@@ -51,9 +51,9 @@ class ConsumerMembership final : public Membership {
   void allowJoin(JoinData data, TimePoint now) override;
   void acknowledge(std::uint64_t event, TimePoint now) override;
   void leave(const std::string& reason, GroupMembershipOperation operation) override;
-  void clusterChanged(const client::Snapshot& cluster, TimePoint) override { cluster_ = cluster; }
+  void onClusterChanged(const client::Snapshot& cluster, TimePoint) override { cluster_ = cluster; }
   void onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response, TimePoint now) override;
-  void commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) override;
+  void onCommitRefused(ErrorCode code, std::int32_t generation, TimePoint now) override;
   [[nodiscard]] GroupActions poll(TimePoint now) override;
   [[nodiscard]] ConsumerGroupMetadata metadata() const override;
   [[nodiscard]] std::vector<Uuid> topicIds() const override;
@@ -80,7 +80,7 @@ class ConsumerMembership final : public Membership {
   void fence();
 
   void accept(const protocol::ConsumerGroupHeartbeatResponse& response);
-  void refused(const Error& error, TimePoint now);
+  void onRefused(const Error& error, TimePoint now);
   [[nodiscard]] ResolvedAssignment resolve(const PartitionsById& target) const;
   void reconcile();
 

@@ -18,14 +18,14 @@ bool Membership::leavesGroup(GroupMembershipOperation operation) const noexcept 
          (operation == GroupMembershipOperation::Default && !settings_.instanceId);
 }
 
-void Membership::coordinatorFound(TimePoint now) {
+void Membership::onCoordinatorFound(TimePoint now) {
   coordinatorKnown_ = true;
   lastHeard_ = now;
 }
 
-void Membership::coordinatorFailed(const Error& why, TimePoint now) {
-  const bool isTransient = why.retriable() || why.code() == ErrorCode::RequestTimedOut;
-  if (!isTransient && !isOut()) emitFailure(why);  // as in Java, the member keeps its id and partitions
+void Membership::onCoordinatorFailed(const Error& reason, TimePoint now) {
+  const bool isTransient = reason.retriable() || reason.code() == ErrorCode::RequestTimedOut;
+  if (!isTransient && !isOut()) emitFailure(reason);  // as in Java, the member keeps its id and partitions
   backOff(now);
 }
 

@@ -61,7 +61,7 @@ struct GroupEvent {
   enum class Kind : std::uint8_t {
     Reconcile,  ///< stop reading `revoked`, commit, give them up, take `added`, then acknowledge
     Lose,       ///< give up all partitions without a commit, then acknowledge; cancels the earlier events
-    Lead,       ///< run the assignor, and pass its result to Membership::assigned()
+    Lead,       ///< run the assignor, and pass its result to Membership::onAssigned()
     Fail,       ///< poll() throws this
   };
   Kind kind = Kind::Fail;
@@ -123,26 +123,26 @@ class Membership {
   /// Sets the subscription's pattern, of either kind. It is null for a list of topics.
   void setPattern(TopicMatcher pattern) { pattern_ = std::move(pattern); }
   /// The application has polled: it is alive.
-  void polled(TimePoint now) { lastPolled_ = std::max(lastPolled_, now); }
+  void onPolled(TimePoint now) { lastPolled_ = std::max(lastPolled_, now); }
   /// The application is inside poll(). If awaitsPoll() is true, allows one attempt to join. Nothing else starts one.
   virtual void allowJoin(JoinData data, TimePoint now) = 0;
   /// The application has applied the Reconcile or Lose event with this id.
   virtual void acknowledge(std::uint64_t event, TimePoint now) = 0;
   /// The application has handled a Lead event. There are no assignments if the assignor failed.
-  virtual void assigned(std::uint64_t /*event*/, const std::optional<MemberAssignments>& /*assignments*/,
-                        TimePoint /*now*/) {}
+  virtual void onAssigned(std::uint64_t /*event*/, const std::optional<MemberAssignments>& /*assignments*/,
+                          TimePoint /*now*/) {}
   /// Ends the membership. `operation` decides whether the coordinator hears of it.
   virtual void leave(const std::string& reason, GroupMembershipOperation operation) = 0;
   /// Starts a rebalance of a classic group.
   virtual void rebalance(const std::string& /*reason*/) {}
-  virtual void clusterChanged(const client::Snapshot& cluster, TimePoint now) = 0;
-  void coordinatorFound(TimePoint now);
-  void coordinatorLost() { coordinatorKnown_ = false; }
+  virtual void onClusterChanged(const client::Snapshot& cluster, TimePoint now) = 0;
+  void onCoordinatorFound(TimePoint now);
+  void onCoordinatorLost() { coordinatorKnown_ = false; }
   /// The coordinator lookup failed, e.g. for lack of authorization.
-  virtual void coordinatorFailed(const Error& why, TimePoint now);
+  virtual void onCoordinatorFailed(const Error& reason, TimePoint now);
   virtual void onResponse(const PendingResponse::Ticket& ticket, Result<GroupResponse> response, TimePoint now) = 0;
   /// A commit failed because the member is unknown, fenced or in an old generation.
-  virtual void commitRefused(ErrorCode code, std::int32_t generation, TimePoint now) = 0;
+  virtual void onCommitRefused(ErrorCode code, std::int32_t generation, TimePoint now) = 0;
 
   [[nodiscard]] virtual GroupActions poll(TimePoint now) = 0;
 

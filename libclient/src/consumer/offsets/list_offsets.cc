@@ -71,7 +71,7 @@ void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done, 
   queries_.push_back(std::move(query));
 }
 
-void OffsetQueries::clusterChanged(const client::ClusterSnapshot& cluster) {
+void OffsetQueries::onClusterChanged(const client::ClusterSnapshot& cluster) {
   for (const auto& query : queries_) {
     query->retryAt = {};
     for (const auto& [partition, timestamp] : query->remaining) {
@@ -128,8 +128,8 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
   for (const TopicPartition& partition : withoutLeader) {
-    if (std::string why = client::whyMissing(*metadata_.snapshot(), partition); !why.empty())
-      stalls_.fail(partition, {ErrorCode::None, std::move(why)}, now);
+    if (std::string reason = client::whyMissing(*metadata_.snapshot(), partition); !reason.empty())
+      stalls_.fail(partition, {ErrorCode::None, std::move(reason)}, now);
   }
   query->retryAt = now + settings_.retryBackoff;
   query->inFlight = leaderQueries.size();

@@ -69,7 +69,7 @@ class OffsetQueries {
   void start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore = {});
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Retries the queries that were waiting for a leader, unless their topic is denied or invalid.
-  void clusterChanged(const client::ClusterSnapshot& cluster);
+  void onClusterChanged(const client::ClusterSnapshot& cluster);
   /// Makes the next run() fail all queries.
   void fail(const Error& error);
   /// Adds the topics of pending queries.

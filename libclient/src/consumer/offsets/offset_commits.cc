@@ -78,8 +78,8 @@ void takeExpired(Operations& from, TimePoint now, std::vector<Pointer>& expired)
   std::erase_if(from, isExpired);
 }
 
-Error timedOut(const std::string& what, const Error& cause) {
-  return Error(ErrorCode::RequestTimedOut, cause ? what + ": " + cause.message() : what);
+Error timedOut(const std::string& operation, const Error& cause) {
+  return Error(ErrorCode::RequestTimedOut, cause ? operation + ": " + cause.message() : operation);
 }
 
 Error rebalanceError() {
@@ -177,13 +177,13 @@ void OffsetCommits::release(const TopicPartitions* partitions) {
   for (const CommitPtr& commit : commits_) trim(*commit);
 }
 
-void OffsetCommits::failCommits(const Error& why) {
-  for (const CommitPtr& commit : std::exchange(commits_, {})) finish(*commit, why);
+void OffsetCommits::failCommits(const Error& reason) {
+  for (const CommitPtr& commit : std::exchange(commits_, {})) finish(*commit, reason);
 }
 
-void OffsetCommits::fail(const Error& why) {
-  failCommits(why);
-  for (const LookupPtr& lookup : std::exchange(lookups_, {})) finish(*lookup, klamm::fail(why));
+void OffsetCommits::fail(const Error& reason) {
+  failCommits(reason);
+  for (const LookupPtr& lookup : std::exchange(lookups_, {})) finish(*lookup, klamm::fail(reason));
 }
 
 bool OffsetCommits::expire(TimePoint now) {
@@ -207,8 +207,8 @@ bool OffsetCommits::expire(TimePoint now) {
 TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
   TimePoint next = blockingCommit_ ? blockingCommit_->deadline : TimePoint::max();
   for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
-  const auto runAgainBy = [&](TimePoint when) {
-    if (when > now) next = std::min(next, when);
+  const auto runAgainBy = [&](TimePoint deadline) {
+    if (deadline > now) next = std::min(next, deadline);
   };
   if (!commits_.empty()) {
     runAgainBy(commits_.front()->awaitsCheckUntil);
@@ -368,7 +368,7 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   if (!error)
     finish(*commit, partialCommitError(*commit));
   else
-    commitRefused(commit, generation, error, reaction);
+    onCommitRefused(commit, generation, error, reaction);
   hooks_.changed();
 }
 
@@ -382,8 +382,8 @@ void OffsetCommits::retry(const CommitPtr& commit) {
   commits_.push_front(commit);  // later commits were blocked, so order is preserved
 }
 
-void OffsetCommits::commitRefused(const CommitPtr& pending, std::int32_t generation, const Error& error,
-                                  Reaction reaction) {
+void OffsetCommits::onCommitRefused(const CommitPtr& pending, std::int32_t generation, const Error& error,
+                                    Reaction reaction) {
   Commit& commit = *pending;
   if (commit.givesUpOnDeletedTopics && isUnknownTopic(error.code())) {
     finish(commit, error);

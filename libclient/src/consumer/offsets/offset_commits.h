@@ -107,9 +107,9 @@ class OffsetCommits {
   /// Sends the requests that are ready. Returns when it next needs to run.
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Fails all queued operations because the coordinator lookup failed permanently.
-  void fail(const Error& why);
+  void fail(const Error& reason);
   /// Fails only the queued commits.
-  void failCommits(const Error& why);
+  void failCommits(const Error& reason);
 
  private:
   using CommitPtr = std::shared_ptr<Commit>;
@@ -128,7 +128,7 @@ class OffsetCommits {
   void sendCommit(client::NodeId node, const CommitPtr& commit);
   void onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                         Result<protocol::OffsetCommitResponse> response);
-  void commitRefused(const CommitPtr& commit, std::int32_t generation, const Error& error, client::Reaction reaction);
+  void onCommitRefused(const CommitPtr& commit, std::int32_t generation, const Error& error, client::Reaction reaction);
   void backOff(Retry& retry) const;
   void retry(const CommitPtr& commit);
   void sendLookup(client::NodeId node, const LookupPtr& lookup);

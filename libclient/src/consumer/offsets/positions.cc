@@ -20,9 +20,10 @@ bool needsEndFirst(const PartitionState& state) noexcept {
 
 Error outOfRange(const PartitionState& state) {
   const std::string name = state.name->toString();
-  const std::string why = state.isOutOfRange ? name + " does not have offset " + std::to_string(state.position.offset)
-                                             : "the topic of " + name + " was deleted and created again";
-  return Error(ErrorCode::OffsetOutOfRange, why + "; seek to continue")
+  const std::string reason = state.isOutOfRange
+                                 ? name + " does not have offset " + std::to_string(state.position.offset)
+                                 : "the topic of " + name + " was deleted and created again";
+  return Error(ErrorCode::OffsetOutOfRange, reason + "; seek to continue")
       .withDetails({.positions = {{*state.name, state.position.offset}}});
 }
 
@@ -86,10 +87,10 @@ void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapsho
   if (isOlder && !formerId.isZero() && formerId == state.topicId)
     state.awaitedEpoch = std::max(state.awaitedEpoch, state.position.leaderEpoch);
   else
-    shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
+    shared_.subscriptions.onLeaderChanged(state, known->leaderEpoch, canValidate(known->leader));
 }
 
-void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
+void Positions::onClusterChanged(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
   AssignedPartitions& partitions = shared_.subscriptions.partitions();
   for (const auto& [partition, state] : partitions) noteMetadata(partitions.mark(state), cluster);
@@ -317,7 +318,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
       if (state.awaitedEpoch >= 0) continue;
       // Without the current epoch, a former leader could report a truncation that has not happened.
       if (!canValidate(known->leader) || known->leaderEpoch < 0 || !state.position.offsetEpoch) {
-        shared_.subscriptions.validated(state);
+        shared_.subscriptions.onValidated(state);
         shared_.notify();
         continue;
       }
@@ -359,7 +360,7 @@ void Positions::checkEpoch(PartitionState& state, const client::ClusterSnapshot&
   }
   if (known->leaderEpoch < 0 || known->leaderEpoch >= state.awaitedEpoch) {
     state.awaitedEpoch = -1;
-    if (state.phase == Phase::Fetching) noteMetadata(state, cluster);  // clusterChanged() may come after the fetch
+    if (state.phase == Phase::Fetching) noteMetadata(state, cluster);  // onClusterChanged() may come after the fetch
   } else if (epochChecks_.isForeign(partition, state.awaitedEpoch, state.position.offset, now)) {
     dropForeignEpoch(state, known->leaderEpoch);
   } else {
@@ -400,7 +401,7 @@ void Positions::onValidationResponse(const std::vector<PendingPartition>& reques
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion) {
       for (const PendingPartition& pending : requested) {
         PartitionState* state = shared_.subscriptions.partitions().edit(pending.partition, pending.incarnation);
-        if (state != nullptr && state->phase == Phase::AwaitValidation) shared_.subscriptions.validated(*state);
+        if (state != nullptr && state->phase == Phase::AwaitValidation) shared_.subscriptions.onValidated(*state);
       }
     } else if (!response) {
       if (needsReport(response.error())) shared_.raise(response.error());
@@ -441,7 +442,7 @@ void Positions::applyValidation(const PendingPartition& pending,
   stalls_.succeed(pending.partition, clock_.now());
   const bool undefined = end.endOffset < 0 || end.leaderEpoch < 0;
   if (!undefined && end.endOffset >= state->position.offset) {
-    subscriptions.validated(*state);
+    subscriptions.onValidated(*state);
     return;
   }
   // The log was truncated below the position, so records that we read are gone.

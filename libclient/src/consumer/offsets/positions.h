@@ -44,7 +44,7 @@ class Positions {
 
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Call when partition leaders or topic ids may have changed.
-  void clusterChanged(const client::ClusterSnapshot& cluster);
+  void onClusterChanged(const client::ClusterSnapshot& cluster);
   /// Call with the result of committed(). The application may seek there without the epoch.
   void noteEpochs(const OffsetMap& committed);
 

@@ -159,9 +159,9 @@ void NetworkShareConsumer::rearm() noexcept {
   const MutexLock lock(shared_.mutex);
   const TimePoint due = std::min(dueAt(), readyBy_);
   shared_.loopIsWaiting = due != ReadySignal::kNow && (!topics_.empty() || closeBy_);
-  ready_->readyAt(due);
+  ready_->setReadyAt(due);
   // wakeup() takes no lock, so its signal may have just been overwritten.
-  if (!topics_.empty() && !closeBy_ && shared_.wakeupRequested.load()) ready_->readyAt(ReadySignal::kNow);
+  if (!topics_.empty() && !closeBy_ && shared_.wakeupRequested.load()) ready_->setReadyAt(ReadySignal::kNow);
 }
 
 void NetworkShareConsumer::awaitWork(TimePoint deadline) {

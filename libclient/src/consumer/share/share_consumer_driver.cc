@@ -46,7 +46,7 @@ ShareConsumerDriver::ShareConsumerDriver(const ShareSettings& settings, ShareCon
                    }),
       membership_(settings, systemRandom()),
       metadataListener_(client.metadata().addListener(
-          lifetime_.guard([this](const client::Snapshot& cluster) { clusterChanged(*cluster); }))) {}
+          lifetime_.guard([this](const client::Snapshot& cluster) { onClusterChanged(*cluster); }))) {}
 
 ShareConsumerDriver::~ShareConsumerDriver() { client_.metadata().removeListener(metadataListener_); }
 
@@ -185,7 +185,7 @@ void ShareConsumerDriver::rejoinAtNextPoll() {
   shared_.notify();
 }
 
-void ShareConsumerDriver::clusterChanged(const client::ClusterSnapshot& cluster) {
+void ShareConsumerDriver::onClusterChanged(const client::ClusterSnapshot& cluster) {
   needsRouting_ = true;
   run();
   // A worker that sleeps after each exception would otherwise always find the next one, and never its records.
@@ -351,11 +351,11 @@ void ShareConsumerDriver::reportFetch(client::NodeId node, const Error& error, c
   else if (needsReport(error))
     shared_.raise(error);
   std::set<TopicPartition> failed;
-  for (const auto& [name, why] : results.fetchErrors) {
+  for (const auto& [name, reason] : results.fetchErrors) {
     failed.insert(name);
-    fetchLog_.fail(name, why, now, {.node = node});
-    if (isPermanentShareError(why.code()))
-      shared_.raise(client::withTopic(client::errorAbout(why, "fetching topic '" + name.topic + "'"), name.topic));
+    fetchLog_.fail(name, reason, now, {.node = node});
+    if (isPermanentShareError(reason.code()))
+      shared_.raise(client::withTopic(client::errorAbout(reason, "fetching topic '" + name.topic + "'"), name.topic));
   }
   if (!error && fetchLog_.isEmpty()) return;
   for (const auto& [id, name] : sessions_.at(node).assigned()) {

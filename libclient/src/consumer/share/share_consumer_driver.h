@@ -40,14 +40,14 @@ class ShareConsumerDriver {
   void armTimer();
   void takeApplicationRequests();
   void enqueue(std::vector<Acknowledgements> outgoing);
-  void runAgainBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
+  void runAgainBy(TimePoint deadline) { wakeAt_ = std::min(wakeAt_, deadline); }
   void runClose(TimePoint leaveBy, TimePoint now);
 
   void runMembership(TimePoint now);
   void sendHeartbeat(client::NodeId node, TimePoint now);
   void perform(ShareMembership::Actions actions);
   void rejoinAtNextPoll();
-  void clusterChanged(const client::ClusterSnapshot& cluster);
+  void onClusterChanged(const client::ClusterSnapshot& cluster);
   /// Gives each session the assigned partitions that its broker leads.
   void routePartitions(TimePoint now);
 

@@ -17,8 +17,8 @@ namespace {
 namespace key = klamm::config;
 constexpr ClientKind kConsumer = ClientKind::Consumer;
 
-Error strategyError(const std::string& what) {
-  return {ErrorCode::InvalidClientConfig, "partition.assignment.strategy " + what};
+Error strategyError(const std::string& problem) {
+  return {ErrorCode::InvalidClientConfig, "partition.assignment.strategy " + problem};
 }
 
 /// Returns the assignors that partition.assignment.strategy names. It must name all of the application's.
@@ -63,8 +63,8 @@ Status checkProtocol(const Config& config, const GroupSettings& group, const Ass
     return klamm::fail(ErrorCode::InvalidClientConfig, "group.remote.assignor requires group.protocol=consumer");
   }
   Problems problems;
-  const auto refuse = [&](std::string_view what, const char* instead) {
-    problems.add(std::string(what) + " cannot be set with group.protocol=consumer: use " + instead);
+  const auto refuse = [&](std::string_view setting, const char* instead) {
+    problems.add(std::string(setting) + " cannot be set with group.protocol=consumer: use " + instead);
   };
   if (!own.empty()) refuse("your own assignors", "group.protocol=classic");
   if (config.has(key::partitionAssignmentStrategy.name) &&

@@ -350,7 +350,7 @@ void SubscriptionState::startAt(PartitionState& state, const Position& position,
   transitionTo(state, validate && position.offsetEpoch ? Phase::AwaitValidation : Phase::Fetching);
 }
 
-void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate) {
+void SubscriptionState::onLeaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate) {
   if (leaderEpoch < 0) state.position.leaderEpoch = -1;  // nothing would replace it, and the next leader would fence it
   if (leaderEpoch == state.position.leaderEpoch || !state.hasPosition()) return;
   // A topic's epochs never decrease, so a lower epoch means that the topic was recreated.
@@ -374,7 +374,7 @@ void SubscriptionState::awaitEpoch(const TopicPartition& partition, std::int32_t
   awaited = std::max(awaited, epoch);
 }
 
-void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
+void SubscriptionState::onConsumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
   KLAMM_CHECK(state.position.offset <= next && !state.awaitsTopicCheck);
   if (next > state.position.offset && state.log.topicId == state.topicId)
     state.readFrom = state.topicId;                                               // a seek has kept these records

@@ -112,7 +112,7 @@ class SubscriptionState {
   /// Sets the position that a lookup found.
   void startAt(PartitionState& state, const Position& position, bool validate);
   /// Handles a new leader or epoch. Validates the position first if it has an epoch and the broker supports that.
-  void leaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate);
+  void onLeaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate);
   /// Raises PartitionState::awaitedEpoch, now or when the partition is assigned.
   void awaitEpoch(const TopicPartition& partition, std::int32_t epoch);
   /// Takes the topic's id from new metadata.
@@ -125,9 +125,9 @@ class SubscriptionState {
   /// offset is valid, updates `readFrom` to the id that the commit must name.
   [[nodiscard]] OffsetValidity validityOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
                                           const Uuid& topicId) const;
-  void validated(PartitionState& state) { transitionTo(state, PartitionState::Phase::Fetching); }
+  void onValidated(PartitionState& state) { transitionTo(state, PartitionState::Phase::Fetching); }
   /// Records that the application has consumed everything before `next`.
-  static void consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
+  static void onConsumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
 
   // For consumeTransformProduce() and ParallelConsumer. They commit what a reset chose before they read on, because the
   // next owner would otherwise reset again, and might skip records.

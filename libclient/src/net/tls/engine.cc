@@ -36,8 +36,8 @@ struct TlsEngine::Session {
   BIO* out = nullptr;
   int handshakes = 0;  ///< number of handshakes started
 
-  static void onInfo(const SSL* ssl, int where, int) {
-    if ((where & SSL_CB_HANDSHAKE_START) != 0) ++static_cast<Session*>(SSL_get_app_data(ssl))->handshakes;
+  static void onInfo(const SSL* ssl, int eventFlags, int) {
+    if ((eventFlags & SSL_CB_HANDSHAKE_START) != 0) ++static_cast<Session*>(SSL_get_app_data(ssl))->handshakes;
   }
 };
 
@@ -94,14 +94,14 @@ Status TlsEngine::tryHandshake(std::shared_ptr<const TlsContext> client, std::sh
   X509_VERIFY_PARAM_set1_host(SSL_get0_param(sender->session_->ssl.get()), nullptr, 0);
   KLAMM_TRY(sender->handshake());
   while (!sender->toSend().empty()) {
-    KLAMM_TRY(receiver->received(sender->toSend()));
-    sender->sent(sender->toSend().size());
+    KLAMM_TRY(receiver->onReceived(sender->toSend()));
+    sender->onSent(sender->toSend().size());
     std::swap(sender, receiver);
   }
   return {};
 }
 
-Status TlsEngine::received(BytesView bytes) {
+Status TlsEngine::onReceived(BytesView bytes) {
   if (bytes.empty()) return {};
   if (!established_) {
     if (handshakeBytes_ == 0 && !beginsRecord(bytes.front())) {
@@ -195,7 +195,7 @@ BytesView TlsEngine::toSend() const {
   return BytesView(reinterpret_cast<const std::byte*>(data), static_cast<std::size_t>(length)).subspan(sent_);
 }
 
-void TlsEngine::sent(std::size_t count) {
+void TlsEngine::onSent(std::size_t count) {
   sent_ += count;
   if (!toSend().empty()) return;
   (void)BIO_reset(session_->out);

@@ -18,7 +18,7 @@ namespace klamm::net {
 
 /// The owner moves bytes between the engine and the socket:
 ///
-///     socket --received()--> | engine | --read()-->   frames
+///     socket --onReceived()--> | engine | --read()-->   frames
 ///     socket <--toSend()---- |        | <--write()--  frames
 ///
 ///     Handshaking --handshake()--> Established --read() gave something--> Flowing
@@ -27,7 +27,7 @@ namespace klamm::net {
 /// arrives, because that is when a TLS 1.3 server rejects a client certificate. Later failures are NetworkException, as
 /// are a peer's close and internal-error alerts. After a failure, toSend() holds the alert for the peer.
 ///
-/// Limits: a handshake may use 256 KiB. Unread input is at most one received() call plus one 16 KiB record. Output is
+/// Limits: a handshake may use 256 KiB. Unread input is at most one onReceived() call plus one 16 KiB record. Output is
 /// the caller's data plus TLS replies, which can be about ten times the input, so check toSend() after each read(). A
 /// renegotiation request fails the session, as in Kafka.
 ///
@@ -46,7 +46,7 @@ class TlsEngine {
   TlsEngine& operator=(const TlsEngine&) = delete;
 
   /// Feeds in bytes from the peer. Continues the handshake if one is in progress.
-  [[nodiscard]] Status received(BytesView bytes);
+  [[nodiscard]] Status onReceived(BytesView bytes);
   /// Starts or continues the handshake. For a client, this produces the first bytes.
   [[nodiscard]] Status handshake();
   [[nodiscard]] bool established() const noexcept { return established_; }
@@ -66,7 +66,7 @@ class TlsEngine {
 
   /// Returns the encrypted bytes to send. They are valid until the next call.
   [[nodiscard]] BytesView toSend() const;
-  void sent(std::size_t count);
+  void onSent(std::size_t count);
   /// Sends close_notify.
   void sendCloseNotify();
 

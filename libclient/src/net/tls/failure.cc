@@ -209,8 +209,8 @@ void verifyPeers(SSL_CTX* context, int mode) { SSL_CTX_set_verify(context, mode,
 FailureText describeFailure(const FailedSession& session) {
   const unsigned long error = takeError();
   const int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
-  const auto withPrefix = [&](const std::string& what, bool isRetriableFailure = false) {
-    return FailureText{fmt::format("{}: {}", session.peer, what), isRetriableFailure};
+  const auto withPrefix = [&](const std::string& problem, bool isRetriableFailure = false) {
+    return FailureText{fmt::format("{}: {}", session.peer, problem), isRetriableFailure};
   };
   auto* const refused = static_cast<X509*>(SSL_get_ex_data(session.ssl, refusedIndex()));
   if (refused != nullptr || reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {

@@ -7,8 +7,8 @@ namespace klamm::producer {
 Alarm::Alarm(net::Loop& loop, std::function<void()> ring)
     : loop_(loop), ring_(std::move(ring)), post_(loop, [this] { ringOrArm(); }) {}
 
-void Alarm::ringAt(TimePoint when) {
-  const std::int64_t wanted = when.time_since_epoch().count();
+void Alarm::ringAt(TimePoint deadline) {
+  const std::int64_t wanted = deadline.time_since_epoch().count();
   std::int64_t earliest = earliest_.load(std::memory_order_acquire);
   do {
     if (earliest <= wanted) return;
@@ -18,7 +18,7 @@ void Alarm::ringAt(TimePoint when) {
     return;
   }
   try {
-    post_.postBy(when);
+    post_.postBy(deadline);
   } catch (...) {  // the timer was not set, so later calls must not rely on it
     std::int64_t mine = wanted;
     earliest_.compare_exchange_strong(mine, earliest, std::memory_order_acq_rel);

@@ -21,7 +21,7 @@ class Alarm {
  public:
   Alarm(net::Loop& loop, std::function<void()> ring);
 
-  void ringAt(TimePoint when);
+  void ringAt(TimePoint deadline);
 
  private:
   static constexpr std::int64_t kNever = INT64_MAX;

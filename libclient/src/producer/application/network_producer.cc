@@ -64,7 +64,7 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
       transactions_(makeTransactions(random)),
       sender_(
           accumulator_, client_->network(), client_->metadata(), clock, random, client_->log(),
-          [this](TimePoint when) { alarm_.ringAt(when); }, transactions_.get()),
+          [this](TimePoint deadline) { alarm_.ringAt(deadline); }, transactions_.get()),
       waits_(client_->loop()),
       topics_(accumulator_, *client_, sender_, stalls_, closing_, clock),
       appender_(accumulator_, *client_, topics_, sender_, alarm_, partitioner_.get(), clock),

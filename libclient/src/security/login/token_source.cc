@@ -94,8 +94,8 @@ Json listClaim(std::string_view text) {
 }
 
 Result<std::shared_ptr<const CredentialSource>> unsecuredTokens(const JaasConfig& jaas) {
-  const auto refuse = [](std::string_view why) {
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("sasl.jaas.config: {}", why));
+  const auto refuse = [](std::string_view reason) {
+    return fail(ErrorCode::InvalidClientConfig, fmt::format("sasl.jaas.config: {}", reason));
   };
   Json claims = Json::object();
   for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginStringClaim_")) claims[name] = value;

@@ -84,7 +84,7 @@ Result<Jwt> Jwt::parse(std::string_view token) {
 }
 
 Result<SignedJwt> SignedJwt::parse(std::string_view token) {
-  const auto refuse = [](std::string why) { return fail(ErrorCode::SaslAuthenticationFailed, std::move(why)); };
+  const auto refuse = [](std::string reason) { return fail(ErrorCode::SaslAuthenticationFailed, std::move(reason)); };
   KLAMM_TRY_ASSIGN(Jwt jwt, Jwt::parse(token));
   if (!jwt.isSigned) return refuse("has no signature");
   const std::size_t first = token.find('.');

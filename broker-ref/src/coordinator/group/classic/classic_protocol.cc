@@ -46,8 +46,8 @@ ErrorCode validateSync(const ClassicGroup& group, const protocol::SyncGroupReque
 
 /// Returns text such as "member m joins (<the client's reason>)".
 std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t maxBytes, const std::string& memberId,
-                       std::string_view what) {
-  return fmt::format("member {} {} ({})", printable(memberId, maxBytes), what,
+                       std::string_view action) {
+  return fmt::format("member {} {} ({})", printable(memberId, maxBytes), action,
                      printable(request.reason.value_or("no reason given"), maxBytes));
 }
 
