@@ -10,7 +10,7 @@ namespace {
 constexpr int kRecoveries = 2;
 
 /// What one producer has sent.
-struct Totals {
+struct RecordTotals {
   std::size_t bytes = 0;
   TimePoint firstFailedSend = TimePoint::max();  ///< when the oldest record that failed was sent
   TimePoint firstFailure = TimePoint::max();
@@ -25,7 +25,7 @@ Millis transferTime(const Plan& plan, std::size_t bytes) {
   return longest;
 }
 
-bool mayFail(const SentRecord& sent, const Totals& totals) {
+bool mayFail(const SentRecord& sent, const RecordTotals& totals) {
   const auto isOver = [&sent](TimePoint since, const char* limit) {
     return sent.resultAt - since + Context::kSlack >= sent.app->time(limit);
   };
@@ -50,9 +50,9 @@ bool mayFail(const SentRecord& sent, const Totals& totals) {
 void checkProgress(Context& context) {
   const Plan& plan = context.plan;
   if (plan.has(FaultKind::Recreate) || plan.has(FaultKind::NoMemory)) return;  // these fail records by themselves
-  std::map<const App*, Totals> totals;
+  std::map<const App*, RecordTotals> totals;
   for (const SentRecord& sent : context.history.sent) {
-    Totals& own = totals[sent.app];
+    RecordTotals& own = totals[sent.app];
     own.bytes += sent.value.size();
     if (!sent.error || !sent.isHeld) continue;
     own.firstFailedSend = std::min(own.firstFailedSend, sent.at);
@@ -62,7 +62,7 @@ void checkProgress(Context& context) {
   const Millis recovery = kRecoveries * plan.recovery();
   for (const SentRecord& sent : context.history.sent) {
     if (!sent.isHeld || plan.mayStrandRecordsOf(*sent.app)) continue;
-    const Totals& own = totals[sent.app];
+    const RecordTotals& own = totals[sent.app];
     const Millis needs = recovery + sent.app->time("linger.ms") + transferTime(plan, own.bytes);
     // Without low bandwidth, SendingThread has a tighter limit.
     if (plan.has(FaultKind::LowBandwidth) && sent.resultAt > std::max(sent.at, passableAt) + needs) {
