@@ -384,17 +384,23 @@ Status checkStoredSecurity(const image::ClusterImage& image, const config::Broke
 
 template <class Request>
 bool ConfigChange<Request>::step() {
-  if (next_ == request_.resources.size()) return false;
-  const auto& requested = request_.resources[next_];
-  ++next_;
-  int& occurrences = occurrences_[{requested.resourceType, requested.resourceName}];
-  if (!counted_) {
-    ++occurrences;
-    if (next_ < request_.resources.size()) return true;
-    counted_ = true;
-    next_ = 0;
+  const auto& resources = request_.resources;
+  if (nextToCount_ < resources.size()) {
+    const auto& requested = resources[nextToCount_];
+    ++occurrences_[{requested.resourceType, requested.resourceName}];
+    ++nextToCount_;
     return true;
   }
+  if (nextToApply_ < resources.size()) {
+    apply(resources[nextToApply_]);
+    ++nextToApply_;
+  }
+  return nextToApply_ < resources.size();
+}
+
+template <class Request>
+void ConfigChange<Request>::apply(const typename Request::AlterConfigsResource& requested) {
+  const int occurrences = occurrences_.at({requested.resourceType, requested.resourceName});
   RecordList records;
   const Status status = occurrences > 1 ? fail(ErrorCode::InvalidRequest, "Each resource must appear at most once.")
                                         : alter(context_, requested, request_.validateOnly, records);
@@ -403,7 +409,6 @@ bool ConfigChange<Request>::step() {
   result.resourceName = requested.resourceName;
   setError(result, status ? Error() : status.error());
   if (status && !request_.validateOnly) outcome.records.add(std::move(records));
-  return next_ < request_.resources.size();
 }
 
 template class ConfigChange<protocol::IncrementalAlterConfigsRequest>;

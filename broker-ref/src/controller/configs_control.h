@@ -49,11 +49,13 @@ class ConfigChange {
   ControllerResult<Response> outcome;
 
  private:
+  void apply(const typename Request::AlterConfigsResource& requested);
+
   const ControlContext& context_;
   const Request& request_;
-  std::size_t next_ = 0;
-  bool counted_ = false;
-  std::map<std::pair<std::int8_t, std::string_view>, int> occurrences_;  ///< occurrences in the request
+  std::size_t nextToCount_ = 0;  ///< the first pass finds repeated entries
+  std::size_t nextToApply_ = 0;  ///< the second pass builds the records and the response
+  std::map<std::pair<std::int8_t, std::string_view>, int> occurrences_;  ///< by resource type and name
 };
 extern template class ConfigChange<protocol::IncrementalAlterConfigsRequest>;
 extern template class ConfigChange<protocol::AlterConfigsRequest>;

@@ -159,18 +159,19 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& ove
 }  // namespace
 
 bool TopicCreation::step() {
-  if (next_ == request_.topics.size()) return false;
-  const auto& topic = request_.topics[next_];
-  ++next_;
-  if (counted_) {
-    create(topic);
-    return next_ < request_.topics.size();
+  const auto& topics = request_.topics;
+  if (nextToCount_ < topics.size()) {
+    const auto& topic = topics[nextToCount_];
+    names_.add(topic.name);
+    partitions_ += requestedPartitions(context_, topic);
+    ++nextToCount_;
+    return true;
   }
-  names_.add(topic.name);
-  partitions_ += requestedPartitions(context_, topic);
-  counted_ = next_ == request_.topics.size();
-  if (counted_) next_ = 0;
-  return true;
+  if (nextToApply_ < topics.size()) {
+    create(topics[nextToApply_]);
+    ++nextToApply_;
+  }
+  return nextToApply_ < topics.size();
 }
 
 void TopicCreation::create(const Request::CreatableTopic& topic) {
@@ -310,25 +311,29 @@ using CreatePartitionsRequest = protocol::CreatePartitionsRequest;
 }  // namespace
 
 bool PartitionCreation::step() {
-  if (next_ == request_.topics.size()) return false;
-  const auto& topic = request_.topics[next_];
-  ++next_;
-  if (!counted_) {
-    names_.add(topic.name);
-    counted_ = next_ == request_.topics.size();
-    if (counted_) next_ = 0;
+  const auto& topics = request_.topics;
+  if (nextToCount_ < topics.size()) {
+    names_.add(topics[nextToCount_].name);
+    ++nextToCount_;
     return true;
   }
-  if (const int occurrences = names_.take(topic.name); occurrences != NameCounts::kHandled) {
-    auto& result = outcome.response.results.emplace_back();
-    result.name = topic.name;
-    RecordList records;
-    const Status status = occurrences > 1 ? fail(ErrorCode::InvalidRequest, "Duplicate topic name.")
-                                          : addPartitions(context_, topic, directories_, records);
-    if (status && !request_.validateOnly) outcome.records.add(std::move(records));
-    setError(result, status ? Error() : status.error());
+  if (nextToApply_ < topics.size()) {
+    create(topics[nextToApply_]);
+    ++nextToApply_;
   }
-  return next_ < request_.topics.size();
+  return nextToApply_ < topics.size();
+}
+
+void PartitionCreation::create(const Request::CreatePartitionsTopic& topic) {
+  const int occurrences = names_.take(topic.name);
+  if (occurrences == NameCounts::kHandled) return;
+  auto& result = outcome.response.results.emplace_back();
+  result.name = topic.name;
+  RecordList records;
+  const Status status = occurrences > 1 ? fail(ErrorCode::InvalidRequest, "Duplicate topic name.")
+                                        : addPartitions(context_, topic, directories_, records);
+  if (status && !request_.validateOnly) outcome.records.add(std::move(records));
+  setError(result, status ? Error() : status.error());
 }
 
 }  // namespace klamm::broker::controller

@@ -44,8 +44,8 @@ class TopicCreation {
   const ControlContext& context_;
   const Request& request_;
   DirectoryChooser directories_;
-  std::size_t next_ = 0;
-  bool counted_ = false;
+  std::size_t nextToCount_ = 0;  ///< the first pass finds repeated entries
+  std::size_t nextToApply_ = 0;  ///< the second pass builds the records and the response
   std::int64_t partitions_ = 0;  ///< total requested across all topics
   NameCounts names_;
 };
@@ -75,11 +75,13 @@ class PartitionCreation {
   ControllerResult<protocol::CreatePartitionsResponse> outcome;
 
  private:
+  void create(const Request::CreatePartitionsTopic& topic);
+
   const ControlContext& context_;
   const Request& request_;
   DirectoryChooser directories_;
-  std::size_t next_ = 0;
-  bool counted_ = false;
+  std::size_t nextToCount_ = 0;  ///< the first pass finds repeated entries
+  std::size_t nextToApply_ = 0;  ///< the second pass builds the records and the response
   NameCounts names_;
 };
 
