@@ -1,7 +1,7 @@
 #include "controller/image_pipeline.h"
 
 #include <algorithm>
-#include <tuple>
+#include <utility>
 
 #include "base/check.h"
 #include "protocol/records/remove_topic_record.h"
@@ -25,8 +25,8 @@ Status ImagePipeline::replayInto(image::ImageBuilder& builder, const Buffer& val
 
 void ImagePipeline::advance(image::ImageBuilder& builder, std::int32_t epoch, std::int64_t end) {
   KLAMM_CHECK(end > workingEnd_);
-  PendingImage pending{.end = end};
-  std::tie(pending.image, pending.delta) = builder.finish(epoch);
+  image::ImageAndDelta built = builder.finish(epoch);
+  PendingImage pending{.end = end, .image = std::move(built.image), .delta = std::move(built.delta)};
   working_ = pending.image;
   workingEnd_ = end;
   pending_.push_back(std::move(pending));

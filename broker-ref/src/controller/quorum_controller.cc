@@ -169,7 +169,8 @@ void QuorumController::submit(typename Change::Request request, Done<Response> d
     const auto held =
         std::make_shared<std::pair<decltype(request), Done<Response>>>(std::move(request), std::move(done));
     const auto proceed = [this, held](ErrorCode) {
-      changes_.submit<Change>(std::move(held->first), std::move(held->second));
+      auto& [heldRequest, heldDone] = *held;
+      changes_.submit<Change>(std::move(heldRequest), std::move(heldDone));
     };
     images_.await(proceed, options_.clock->now() + std::chrono::seconds(1));
   } else {

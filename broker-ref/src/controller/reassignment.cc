@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 namespace klamm::broker::controller {
 
 Reassignment::Reassignment(const ControlContext& context, const Request& request)
@@ -80,7 +82,7 @@ bool ReassignmentListing::step() {
 void ReassignmentListing::add(const image::TopicImage* topic, std::int32_t index) {
   const image::PartitionImage* partition = partitionOf(topic, index);
   if (partition == nullptr || !isReassigning(*partition)) return;
-  const bool isNew = listed_.emplace(topic->id, index).second;
+  const bool isNew = listed_.insert({topic->id, index}).second;
   if (!isNew) return;
   auto& topics = outcome.response.topics;
   if (topics.empty() || topics.back().name != topic->name) topics.push_back({topic->name});

@@ -5,9 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <utility>
 
 #include "controller/partition_change.h"
+#include "image/topic_id_partition.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
 #include "work/topic_cursor.h"
@@ -32,7 +32,7 @@ class Reassignment {
   DirectoryChooser directories_;
   TopicCursor cursor_;
   /// If the request names a partition twice, its last change wins.
-  std::map<std::pair<Uuid, std::int32_t>, RecordList> changes_;
+  std::map<image::TopicIdPartition, RecordList> changes_;
 };
 
 /// Lists the reassignments in progress. Threading: one thread.
@@ -51,7 +51,7 @@ class ReassignmentListing {
   const Request& request_;
   TopicCursor cursor_;
   std::size_t nextTopic_ = 0;  ///< used if the request lists no topics
-  std::set<std::pair<Uuid, std::int32_t>> listed_;
+  std::set<image::TopicIdPartition> listed_;
 };
 
 }  // namespace klamm::broker::controller

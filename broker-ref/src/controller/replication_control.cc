@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <numeric>
+#include <utility>
 
 namespace klamm::broker::controller {
 namespace {
@@ -61,7 +62,7 @@ void IsrChange::change(const image::TopicImage* topic, const Proposal& proposal)
   const image::PartitionImage* partition = partitionOf(topic, proposal.partitionIndex);
   if (partition == nullptr)
     result.errorCode = topic == nullptr ? ErrorCode::UnknownTopicId : ErrorCode::UnknownTopicOrPartition;
-  else if (!seen_.emplace(topic->id, proposal.partitionIndex).second)
+  else if (!seen_.insert({topic->id, proposal.partitionIndex}).second)
     result.errorCode = ErrorCode::InvalidRequest;
   else
     result.errorCode = check(context_.image, *partition, request_.brokerId, proposal);
@@ -110,7 +111,7 @@ ErrorCode DirectoryAssignment::assign(const ControlContext& context, std::int32_
   // The other reserved ids mean "any directory", which would make a lost replica look available.
   const bool isReserved = image::isReservedDirectory(directory) && directory != image::kLostDirectory;
   if (isReserved) return ErrorCode::InvalidRequest;
-  const bool isNew = seen_.emplace(topicId, index).second;
+  const bool isNew = seen_.insert({topicId, index}).second;
   if (!isNew) return ErrorCode::InvalidRequest;
   PartitionChange change(context.image, *topic, index, ElectionRules::of(context, *topic));
   change.setDirectory(broker, directory);
@@ -162,7 +163,7 @@ Status LeaderElection::elect(const image::TopicImage* topic, std::int32_t index)
   if (!isSatisfied(change.next()))
     return fail(isUnclean ? ErrorCode::EligibleLeadersNotAvailable : ErrorCode::PreferredLeaderNotAvailable);
   outcome.records.add(std::move(records));
-  elected_.emplace(topic->id, index);
+  elected_.insert({topic->id, index});
   return {};
 }
 

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <set>
-#include <utility>
 #include <vector>
 
 #include "controller/partition_change.h"
+#include "image/topic_id_partition.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/56_alter_partition.h"
 #include "protocol/73_assign_replicas_to_dirs.h"
@@ -31,7 +31,7 @@ class IsrChange {
   const ControlContext& context_;
   const Request& request_;
   TopicCursor cursor_;
-  std::set<std::pair<Uuid, std::int32_t>> seen_;
+  std::set<image::TopicIdPartition> seen_;
 };
 
 /// Records in which log directories a broker has found its replicas (KIP-858). A replica that was offline because of
@@ -52,7 +52,7 @@ class DirectoryAssignment {
   [[nodiscard]] ErrorCode assign(const ControlContext& context, std::int32_t broker, const Uuid& directory,
                                  const Uuid& topicId, std::int32_t index);
 
-  std::set<std::pair<Uuid, std::int32_t>> seen_;
+  std::set<image::TopicIdPartition> seen_;
 };
 
 /// Runs preferred leader elections, or unclean elections for leaderless partitions (KIP-183, KIP-460).
@@ -71,7 +71,7 @@ class LeaderElection {
   const Request& request_;
   std::vector<Request::TopicPartitions> all_;  ///< used if the request lists no partitions
   TopicCursor cursor_;
-  std::set<std::pair<Uuid, std::int32_t>> elected_;
+  std::set<image::TopicIdPartition> elected_;
 };
 
 /// Runs every leader.imbalance.check.interval.seconds. Restores preferred leaders, and holds unclean elections for

@@ -46,10 +46,10 @@ Result<std::shared_ptr<const image::ClusterImage>> imageOnDisk(raft::MetadataLog
   image::ImageBuilder logged(std::make_shared<image::ClusterImage>());
   KLAMM_TRY(metadata.replay(
       [&](const Buffer& value, std::int64_t offset, std::int32_t) { return logged.replay(value, offset); }));
-  if (auto image = logged.finish(-1).first; !image->features().empty()) return image;
+  if (auto image = logged.finish(-1).image; !image->features().empty()) return image;
   image::ImageBuilder formatted(std::make_shared<image::ClusterImage>());
   for (const Buffer& value : metadata.initialRecords()) KLAMM_TRY(formatted.replay(value, -1));
-  return formatted.finish(-1).first;
+  return formatted.finish(-1).image;
 }
 
 void ScramChange::note(std::string_view user, Result<RecordList> change) {

@@ -85,7 +85,8 @@ struct DescribeQuorum {
         std::make_unique<std::pair<Request, Reply<DescribeQuorumResponse>>>(std::move(request), std::move(reply));
     context.broker.controller.describeQuorum(
         [context, held = std::move(held)](const controller::QuorumDescription& quorum) {
-          context.broker.slicer.run(describe(context, std::move(held->first), std::move(held->second), quorum));
+          auto& [heldRequest, heldReply] = *held;
+          context.broker.slicer.run(describe(context, std::move(heldRequest), std::move(heldReply), quorum));
         });
   }
 };

@@ -398,7 +398,7 @@ Status ImageBuilder::replay(const Buffer& record, std::int64_t offset) {
   return {};
 }
 
-std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> ImageBuilder::finish(std::int32_t epoch) {
+ImageAndDelta ImageBuilder::finish(std::int32_t epoch) {
   auto image = std::make_shared<ClusterImage>();
   ImageDelta delta;
   std::vector<ClusterImage::TopicPtr> added;

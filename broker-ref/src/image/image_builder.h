@@ -28,6 +28,12 @@ struct ImageDelta {
   }
 };
 
+/// A new image, and how it differs from the one that it was built on. Threading: value type.
+struct ImageAndDelta {
+  std::shared_ptr<const ClusterImage> image = {};
+  ImageDelta delta = {};
+};
+
 /// Replays metadata records on top of an image.
 ///
 ///     image at offset 40 --Topic, Partition, Partition (41..43)--> finish() --> image at offset 43 + what changed
@@ -50,7 +56,7 @@ class ImageBuilder {
   /// Returns true while a metadata transaction is open. Such an image must not be published.
   [[nodiscard]] bool isInTransaction() const noexcept { return beforeTransaction_ != nullptr; }
   /// Returns the image with everything replayed so far. `epoch` is the last record's epoch.
-  [[nodiscard]] std::pair<std::shared_ptr<const ClusterImage>, ImageDelta> finish(std::int32_t epoch);
+  [[nodiscard]] ImageAndDelta finish(std::int32_t epoch);
 
  private:
   struct State;

@@ -17,11 +17,11 @@ void LogFlusher::startPass(Executor& worker) {
 
 void LogFlusher::removeDeletedFiles(OpenLog& open, std::int64_t nowMillis, Executor& worker) {
   auto& files = open.deletedFiles;
-  for (std::string& file : open.log->takeDeletedFiles()) files.emplace_back(nowMillis, std::move(file));
+  for (std::string& file : open.log->takeDeletedFiles()) files.push_back({nowMillis, std::move(file)});
   if (!open.directory->online) return;
   auto due = files.begin();
-  for (; due != files.end() && nowMillis - due->first >= open.log->config().fileDeleteDelayMs; ++due)
-    worker.run([disk = &disk_, file = std::move(due->second)] { return disk->remove(file); }, [](const Status&) {});
+  for (; due != files.end() && nowMillis - due->sinceMillis >= open.log->config().fileDeleteDelayMs; ++due)
+    worker.run([disk = &disk_, file = std::move(due->path)] { return disk->remove(file); }, [](const Status&) {});
   files.erase(files.begin(), due);
 }
 

@@ -7,7 +7,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "log/directory_set.h"
@@ -15,13 +14,18 @@
 
 namespace klamm::broker::log {
 
+/// A ".deleted" file that waits for file.delete.delay.ms. Threading: value type.
+struct DeletedFile {
+  std::int64_t sinceMillis = 0;
+  std::string path = {};
+};
+
 /// Threading: as LogManager.
 struct OpenLog {
   std::unique_ptr<PartitionLog> log;
   LogDirectory* directory;
-  bool isConfirmed = false;  ///< see LogManager::confirmDirectory()
-  /// The ".deleted" files that wait for file.delete.delay.ms, with the time when they began to. Oldest first.
-  std::vector<std::pair<std::int64_t, std::string>> deletedFiles = {};
+  bool isConfirmed = false;                    ///< see LogManager::confirmDirectory()
+  std::vector<DeletedFile> deletedFiles = {};  ///< oldest first
 };
 
 /// A log may be removed while a job runs on the worker, so look it up again by name afterwards.

@@ -1,5 +1,7 @@
 #include "node/directory_reporter.h"
 
+#include <utility>
+
 #include "base/check.h"
 #include "controller/replication_control.h"
 
@@ -34,8 +36,8 @@ void DirectoryReporter::send() {
     const auto [position, isNew] = positions.try_emplace(directory, positions.size());
     if (isNew) request.directories.emplace_back().id = directory;
     auto& topics = request.directories[position->second].topics;
-    if (topics.empty() || topics.back().topicId != key.first) topics.emplace_back().topicId = key.first;
-    topics.back().partitions.emplace_back().partitionIndex = key.second;
+    if (topics.empty() || topics.back().topicId != key.topicId) topics.emplace_back().topicId = key.topicId;
+    topics.back().partitions.emplace_back().partitionIndex = key.partition;
   }
   controller_.assignReplicasToDirs(std::move(request),
                                    lifetime_.guard([this](const auto& response) { onResponse(response.errorCode); }));

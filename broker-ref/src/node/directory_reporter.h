@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <map>
-#include <utility>
 
 #include "base/lifetime.h"
 #include "controller/controller_client.h"
+#include "image/topic_id_partition.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
@@ -25,7 +25,7 @@ class DirectoryReporter {
   void close();
 
  private:
-  using Assignments = std::map<std::pair<Uuid, std::int32_t>, Uuid>;  ///< directories, by topic id and partition
+  using Assignments = std::map<image::TopicIdPartition, Uuid>;  ///< the directory of each replica
 
   void send();
   void onResponse(ErrorCode error);

@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "base/uuid.h"
+#include "image/topic_id_partition.h"
 #include "protocol/01_fetch.h"
 
 namespace klamm::broker {
@@ -20,11 +20,7 @@ namespace klamm::broker {
 /// Threading: one thread.
 class FollowerSession {
  public:
-  struct Key {
-    Uuid topicId;
-    std::int32_t partition = 0;
-    friend auto operator<=>(const Key&, const Key&) = default;
-  };
+  using Key = image::TopicIdPartition;
 
   /// Returns true if the next Fetch must list every partition. Mark them all before takeChanged().
   [[nodiscard]] bool isFull() const noexcept { return epoch_ == 0; }

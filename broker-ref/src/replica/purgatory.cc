@@ -6,8 +6,8 @@ namespace klamm::broker {
 
 void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline,
                     std::int64_t rank) {
-  for (const Key key : keys) watchers_[key].emplace(rank, id);
-  byDeadline_.emplace(deadline, id);
+  for (const Key key : keys) watchers_[key].insert({rank, id});
+  byDeadline_.insert({deadline, id});
   WaitingOperation waiting{
       .operation = std::move(operation), .keys = std::move(keys), .deadline = deadline, .rank = rank};
   const bool isNew = waiting_.emplace(id, std::move(waiting)).second;
@@ -17,7 +17,7 @@ void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vec
 void Purgatory::watch(Id id, Key key) {
   const auto found = waiting_.find(id);
   if (found == waiting_.end()) return;
-  const bool isNew = watchers_[key].emplace(found->second.rank, id).second;
+  const bool isNew = watchers_[key].insert({found->second.rank, id}).second;
   if (isNew) found->second.keys.push_back(key);
 }
 
@@ -58,7 +58,7 @@ void Purgatory::tryOne(Id id, std::uint64_t bytes) {
 bool Purgatory::tryFirst(Key key) {
   const auto found = watchers_.find(key);
   if (found == watchers_.end()) return false;
-  const Id id = found->second.begin()->second;
+  const Id id = found->second.begin()->id;
   tryOne(id, 0);
   return !waiting_.contains(id) && watchers_.contains(key);
 }
@@ -107,7 +107,7 @@ void Purgatory::expireAll() {
 
 std::optional<TimePoint> Purgatory::nextDeadline() const {
   if (byDeadline_.empty()) return std::nullopt;
-  return byDeadline_.begin()->first;
+  return byDeadline_.begin()->deadline;
 }
 
 }  // namespace klamm::broker

@@ -1,6 +1,7 @@
 #pragma once
 // Requests that wait for an event on one of their partitions, or for a timeout.
 
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -74,13 +75,24 @@ class Purgatory {
     bool wokenAgain = false;  ///< an event came while it was being tried
     std::uint64_t bytesDuringTry = 0;
   };
+  struct Watcher {
+    std::int64_t rank;
+    Id id;
+    friend std::strong_ordering operator<=>(const Watcher&, const Watcher&) = default;
+  };
+  struct Expiration {
+    TimePoint deadline;
+    Id id;
+    friend std::strong_ordering operator<=>(const Expiration&, const Expiration&) = default;
+  };
+
   std::unique_ptr<DelayedOperation> take(Id id);
   static void notifyRemoved(std::unique_ptr<DelayedOperation> operation);
 
   Id nextId_ = 1;
   std::unordered_map<Id, WaitingOperation> waiting_;
-  std::unordered_map<Key, std::set<std::pair<std::int64_t, Id>>> watchers_;  ///< by rank; no set is empty
-  std::set<std::pair<TimePoint, Id>> byDeadline_;
+  std::unordered_map<Key, std::set<Watcher>> watchers_;  ///< by rank; no set is empty
+  std::set<Expiration> byDeadline_;
 };
 
 }  // namespace klamm::broker

@@ -1,6 +1,7 @@
 #include "replication/isr_leaver.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "controller/partition_change.h"
@@ -27,7 +28,7 @@ void IsrLeaver::add(const PartitionAssignment& assignment, const log::LogConfig&
 }
 
 bool IsrLeaver::isOffline(const Key& key) const {
-  const Partition* partition = context_.replicas.find(key.first, key.second);
+  const Partition* partition = context_.replicas.find(key.topicId, key.partition);
   return partition == nullptr || partition->log().failure();
 }
 
@@ -40,7 +41,7 @@ bool IsrLeaver::mayHandOver(const Key& key, const PartitionAssignment& assignmen
   if (assignment.isr.size() > 2) return true;
   // An offline log serves no fetches, so the follower cannot prove that it is alive. Fall back to a timeout.
   if (isOffline(key)) return now - first.time >= kForceHandoverAfter;
-  Partition* partition = context_.replicas.find(key.first, key.second);
+  Partition* partition = context_.replicas.find(key.topicId, key.partition);
   return partition->inSync().hasFetchedAfter(std::max<TimePoint>(first.time, now - kRecentFetch));
 }
 

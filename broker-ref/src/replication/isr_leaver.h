@@ -3,9 +3,9 @@
 
 #include <cstdint>
 #include <map>
-#include <utility>
 
 #include "base/lifetime.h"
+#include "image/topic_id_partition.h"
 #include "replication/isr_request.h"
 #include "work/timer.h"
 
@@ -25,7 +25,7 @@ class IsrLeaver {
   void expireHandovers();
 
  private:
-  using Key = std::pair<Uuid, std::int32_t>;  ///< topic id and partition
+  using Key = image::TopicIdPartition;
 
   [[nodiscard]] bool isOffline(const Key& key) const;
   [[nodiscard]] bool mayHandOver(const Key& key, const PartitionAssignment& assignment);

@@ -1,5 +1,7 @@
 #include "replication/isr_proposer.h"
 
+#include <utility>
+
 #include "base/check.h"
 
 namespace klamm::broker {
@@ -10,7 +12,7 @@ constexpr Millis kProposalRetryDelay{50};
 }  // namespace
 
 void IsrProposer::add(const Partition& partition) {
-  proposing_.emplace(partition.topicId(), partition.topicPartition().partition);
+  proposing_.insert({partition.topicId(), partition.topicPartition().partition});
   if (!isInFlight_ && !proposalTimer_.isSet()) proposalTimer_.setAfter({});
 }
 
@@ -23,7 +25,7 @@ void IsrProposer::propose() {
   protocol::AlterPartitionRequest request{context_.brokerId, context_.brokerEpoch};
   PartitionEpochs sent;
   for (auto key = proposing_.begin(); key != proposing_.end() && sent.size() < kProposalsPerRequest;) {
-    Partition* partition = context_.replicas.find(key->first, key->second);
+    Partition* partition = context_.replicas.find(key->topicId, key->partition);
     if (partition == nullptr || !partition->inSync().proposal()) {
       key = proposing_.erase(key);
       continue;

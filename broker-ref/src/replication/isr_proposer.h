@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <map>
 #include <set>
-#include <utility>
 
 #include "base/lifetime.h"
+#include "image/topic_id_partition.h"
 #include "replication/isr_request.h"
 #include "work/timer.h"
 
@@ -23,7 +23,7 @@ class IsrProposer {
   void add(const Partition& partition);
 
  private:
-  using Key = std::pair<Uuid, std::int32_t>;  ///< topic id and partition
+  using Key = image::TopicIdPartition;
   using PartitionEpochs = std::map<Key, std::int32_t>;
 
   void propose();

@@ -69,7 +69,7 @@ void Invariants::checkImage(std::int32_t id) {
     return builder.replay(value, offset);
   });
   const std::string bytes = bytesOf(*image);
-  if (!replayed || bytesOf(*builder.finish(0).first) != bytes)
+  if (!replayed || bytesOf(*builder.finish(0).image) != bytes)
     cluster_.trace.reportViolation("an image differs from a replay of the log");
   images_.try_emplace(end, bytes);
   if (images_.at(end) != bytes) cluster_.trace.reportViolation("the images of two nodes differ");

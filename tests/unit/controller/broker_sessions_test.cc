@@ -20,7 +20,7 @@ class BrokerSessionsTest : public testing::Test {
       EXPECT_TRUE(builder.replay(value, offset));
       ++offset;
     }
-    image_ = builder.finish(1).first;
+    image_ = builder.finish(1).image;
     sessions_.renew(broker(), false, now_);
   }
   [[nodiscard]] const image::BrokerImage& broker() const { return *image_->broker(2); }

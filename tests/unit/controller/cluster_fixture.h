@@ -40,7 +40,7 @@ class ClusterTest : public testing::Test {
       ++offset;
       ASSERT_TRUE(builder.replay(value, offset));
     }
-    image_ = builder.finish(1).first;
+    image_ = builder.finish(1).image;
   }
 
   std::shared_ptr<const image::ClusterImage> image_ = std::make_shared<image::ClusterImage>();

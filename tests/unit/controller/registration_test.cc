@@ -18,7 +18,7 @@ class Registration : public testing::Test {
       request.brokerId = id;
       request.incarnationId = Uuid{7, static_cast<std::uint64_t>(id)};
       apply(RegisterBrokerChange(context(), request).outcome.records);
-      beat(id);
+      heartbeat(id);
     }
     RecordList records;
     protocol::TopicRecord topic;
@@ -53,14 +53,14 @@ class Registration : public testing::Test {
       ASSERT_TRUE(builder.replay(value, offset));
       ++offset;
     }
-    image_ = builder.finish(1).first;
+    image_ = builder.finish(1).image;
   }
-  void beat(std::int32_t broker, bool leaves = false) {
+  void heartbeat(std::int32_t broker, bool wantShutDown = false) {
     protocol::BrokerHeartbeatRequest request;
     request.brokerId = broker;
     request.brokerEpoch = image_->broker(broker)->epoch;
     request.currentMetadataOffset = image_->offset();
-    request.wantShutDown = leaves;
+    request.wantShutDown = wantShutDown;
     apply(BrokerHeartbeatChange(context(), request).outcome.records);
   }
   [[nodiscard]] const image::PartitionImage& partition(std::int32_t p) const { return *image_->partition("t", p); }
@@ -72,10 +72,10 @@ class Registration : public testing::Test {
 };
 
 TEST_F(Registration, AnInSyncReplicaTakesOverAndStaysLeader) {
-  beat(1, true);
+  heartbeat(1, /*wantShutDown=*/true);
   EXPECT_EQ(partition(0).leader, 2);
   EXPECT_EQ(partition(0).isr, std::vector<std::int32_t>{2});
-  beat(1);
+  heartbeat(1);
   EXPECT_EQ(partition(0).leader, 2) << "broker 1 lacks the records written while it was away";
   EXPECT_EQ(partition(0).isr, std::vector<std::int32_t>{2});
 }
@@ -85,10 +85,10 @@ TEST_F(Registration, APartitionWaitsForItsLastInSyncReplica) {
   EXPECT_EQ(partition(1).leader, -1);
   EXPECT_EQ(partition(1).isr, std::vector<std::int32_t>{1});
   apply(BrokerFencing(context(), {{{2, image_->broker(2)->epoch}}}).outcome.records);
-  beat(1);
+  heartbeat(1);
   EXPECT_EQ(partition(1).leader, 1);
   EXPECT_EQ(partition(0).leader, -1) << "only broker 2 has all records";
-  beat(2);
+  heartbeat(2);
   EXPECT_EQ(partition(0).leader, 2);
 }
 
@@ -102,7 +102,7 @@ TEST_F(Registration, ADuplicateWithTheSameAddressDoesNotEvictALiveBroker) {
   protocol::BrokerRegistrationRequest request{.brokerId = 3, .incarnationId = {8, 1}};
   request.listeners.push_back({"PLAINTEXT", "kafka", 9092});
   apply(RegisterBrokerChange(context(), request).outcome.records);
-  beat(3);
+  heartbeat(3);
   request.incarnationId = {8, 2};
   EXPECT_EQ(RegisterBrokerChange(context(), request).outcome.response.errorCode,
             ErrorCode::DuplicateBrokerRegistration);

@@ -29,7 +29,7 @@ class TestTopics {
     topic.topicId = idOf(id);
     replay(builder, topic);
     for (std::int32_t i = 0; i < partitions; ++i) replay(builder, partitionRecord(id, i, leaderOf(i)));
-    image_ = builder.finish(0).first;
+    image_ = builder.finish(0).image;
   }
   void addPartition(std::uint64_t id) {
     apply(partitionRecord(id, static_cast<std::int32_t>(image_->topic(idOf(id))->partitions.size()), 1));
@@ -42,7 +42,7 @@ class TestTopics {
   void apply(const Record& record) {
     image::ImageBuilder builder(image_);
     replay(builder, record);
-    image_ = builder.finish(0).first;
+    image_ = builder.finish(0).image;
   }
   [[nodiscard]] const std::shared_ptr<const image::ClusterImage>& image() const noexcept { return image_; }
 

@@ -65,7 +65,7 @@ class ImageBuilderTest : public testing::Test {
     EXPECT_TRUE(replay(builder, config("orders", "segment.bytes", "1048576")));
     EXPECT_TRUE(replay(builder, partition(kOrders, 0)));
     EXPECT_TRUE(replay(builder, partition(kOrders, 1)));
-    return builder.finish(3).first;
+    return builder.finish(3).image;
   }
   std::int64_t nextOffset_ = 0;
 };
@@ -74,7 +74,7 @@ TEST_F(ImageBuilderTest, FindsATopicWithACollidingMetricName) {
   ImageBuilder builder(std::make_shared<ClusterImage>());
   const std::vector<std::string> names{"a.b_c", "a.b", "ab", "a-b", "b.c.d"};
   for (std::size_t i = 0; i < names.size(); ++i) EXPECT_TRUE(replay(builder, topic(names[i], Uuid{9, i + 1})));
-  const auto image = builder.finish(1).first;
+  const auto image = builder.finish(1).image;
   EXPECT_EQ(image->collidingTopic("a_b.c"), image->topic("a.b_c"));
   EXPECT_EQ(image->collidingTopic("a_b"), image->topic("a.b"));
   for (const std::string& name : names) EXPECT_EQ(image->collidingTopic(name), nullptr) << name;
@@ -182,7 +182,7 @@ TEST_F(ImageBuilderTest, TracksABrokerFromFencedToLive) {
   broker.endPoints.push_back(
       {.name = "PLAINTEXT", .host = "localhost", .port = 9092, .securityProtocol = 0, .unknownTaggedFields = {}});
   ASSERT_TRUE(replay(builder, broker));
-  auto image = builder.finish(1).first;
+  auto image = builder.finish(1).image;
   EXPECT_TRUE(image->liveBrokers().empty());
   EXPECT_EQ(image->broker(1)->endpoint("PLAINTEXT")->port, 9092);
   EXPECT_EQ(image->broker(1)->endpoint("OTHER"), nullptr);
@@ -209,7 +209,7 @@ TEST_F(ImageBuilderTest, KeepsFeatureLevelsAndTheNextProducerId) {
   protocol::ProducerIdsRecord ids;
   ids.nextProducerId = 3000;
   ASSERT_TRUE(replay(builder, ids));
-  const auto image = builder.finish(1).first;
+  const auto image = builder.finish(1).image;
   EXPECT_EQ(image->features(), (std::map<std::string, std::int16_t>{{"metadata.version", 30}}));
   EXPECT_EQ(image->nextProducerId(), 3000);
 }
@@ -232,7 +232,7 @@ TEST_F(ImageBuilderTest, RollsBackAnAbortedTransaction) {
 TEST_F(ImageBuilderTest, IgnoresNoOpRecords) {
   ImageBuilder builder(twoTopics());
   ASSERT_TRUE(replay(builder, protocol::NoOpRecord{}));
-  EXPECT_TRUE(builder.finish(3).second.empty());
+  EXPECT_TRUE(builder.finish(3).delta.empty());
 }
 
 TEST_F(ImageBuilderTest, RebuildsTheImageFromASnapshot) {
@@ -258,11 +258,11 @@ TEST_F(ImageBuilderTest, RebuildsTheImageFromASnapshot) {
 TEST_F(ImageBuilderTest, KeepsScramUsersUntilASnapshotLacksThem) {
   ImageBuilder first(twoTopics());
   ASSERT_TRUE(replay(first, protocol::UserScramCredentialRecord{"ann", 1}));
-  const auto unchanged = ImageBuilder(first.finish(3).first).finish(3).first;
+  const auto unchanged = ImageBuilder(first.finish(3).image).finish(3).image;
   EXPECT_NE(unchanged->scramCredential(1, "ann"), nullptr);
   ImageBuilder restarted(unchanged);
   restarted.startOver();
-  EXPECT_TRUE(restarted.finish(4).first->scramUsers().empty());
+  EXPECT_TRUE(restarted.finish(4).image->scramUsers().empty());
 }
 
 TEST_F(ImageBuilderTest, RejectsADamagedLog) {

@@ -70,7 +70,7 @@ TEST(ImageWriter, RoundTripsEveryReplayedField) {
       ProducerIdsRecord{-1, -1, 3000}, AccessControlEntryRecord{id});
   ImageBuilder builder(std::make_shared<ClusterImage>());
   for (const Buffer& record : records) ASSERT_TRUE(builder.replay(record, 0));
-  const std::vector<Buffer> written = recordsOf(*builder.finish(0).first).value();
+  const std::vector<Buffer> written = recordsOf(*builder.finish(0).image).value();
   ASSERT_EQ(written.size(), records.size());
   for (std::size_t i = 0; i < records.size(); ++i) EXPECT_EQ(written[i].text(), records[i].text()) << i;
 }

@@ -47,7 +47,7 @@ class UnavailablePartition : public NodeRequests {
     image::ImageBuilder builder(current);
     ASSERT_TRUE(builder.replay(protocol::encodeMetadata(peer, 3).value(), current->offset() + 1));
     ASSERT_TRUE(builder.replay(protocol::encodeMetadata(change, 1).value(), current->offset() + 2));
-    current = builder.finish(current->epoch()).first;
+    current = builder.finish(current->epoch()).image;
   }
 
   ErrorCode produce(std::int16_t version) {

@@ -41,7 +41,7 @@ class StandardAuthorizerTest : public testing::Test {
   void commit(const Record& record) {
     image::ImageBuilder builder(image_);
     ASSERT_TRUE(builder.replay(protocol::encodeMetadata(record, 0).value(), 0));
-    image_ = builder.finish(0).first;
+    image_ = builder.finish(0).image;
     authorizer_.load(image_);
   }
   Uuid add(const Acl& acl) {
@@ -139,7 +139,7 @@ TEST_F(StandardAuthorizerTest, ASnapshotReplacesTheAcls) {
   image::ImageBuilder builder(image_);
   builder.startOver();
   for (const Buffer& record : snapshot) ASSERT_TRUE(builder.replay(record, 0));
-  authorizer_.load(builder.finish(0).first);
+  authorizer_.load(builder.finish(0).image);
   EXPECT_FALSE(mayRead("kept"));
   EXPECT_TRUE(mayRead("gone"));
 }
