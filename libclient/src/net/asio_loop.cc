@@ -157,7 +157,7 @@ void AsioLoop::runTaken() {
 TimerId AsioLoop::schedule(TimePoint deadline, Task task) {
   const TimerId id = ++lastTimer_;
   timesById_.emplace(id, deadline);
-  timers_.emplace(std::pair(deadline, id), std::move(task));
+  timers_.emplace(TimerKey{deadline, id}, std::move(task));
   try {
     armTimer();
   } catch (...) {  // a wait for other timers may be cancelled already, and the caller may carry on
@@ -187,7 +187,7 @@ void AsioLoop::cancel(TimerId timer) {
 void AsioLoop::armTimer() {
   auto& [first, second] = reactor_->timers;
   if (timers_.empty()) return;
-  const TimePoint deadline = timers_.begin()->first.first;
+  const TimePoint deadline = timers_.begin()->first.deadline;
   if (deadline >= std::min(first.armedFor, second.armedFor)) return;
   Reactor::Timer& later = first.armedFor >= second.armedFor ? first : second;
   later.armedFor = TimePoint::max();
@@ -205,13 +205,13 @@ void AsioLoop::runTimers() {
   // Run one at a time, since a task may cancel or schedule timers. Timers added during this round wait for the next, so
   // a timer that reschedules itself cannot starve the loop.
   const TimerId last = lastTimer_;
-  for (auto at = timers_.begin(); at != timers_.end() && at->first.first <= now;) {
-    if (at->first.second > last) {
+  for (auto at = timers_.begin(); at != timers_.end() && at->first.deadline <= now;) {
+    if (at->first.id > last) {
       ++at;
       continue;
     }
     Task task = std::move(at->second);
-    timesById_.erase(at->first.second);
+    timesById_.erase(at->first.id);
     timers_.erase(at);
     task();
     at = timers_.begin();

@@ -2,6 +2,7 @@
 // The Asio implementation of Loop. Private to this directory.
 
 #include <atomic>
+#include <compare>
 #include <map>
 #include <memory>
 #include <thread>
@@ -37,6 +38,11 @@ class AsioLoop final : public Loop {
 
  private:
   struct Reactor;
+  struct TimerKey {
+    TimePoint deadline;
+    TimerId id;
+    friend std::strong_ordering operator<=>(const TimerKey&, const TimerKey&) = default;
+  };
 
   void runPosted();
   void runTaken();
@@ -57,7 +63,7 @@ class AsioLoop final : public Loop {
   // Loop thread only.
   std::vector<Task> running_;  ///< reused across loop iterations
   std::size_t next_ = 0;       ///< index of the next task in running_
-  std::map<std::pair<TimePoint, TimerId>, Task> timers_;
+  std::map<TimerKey, Task> timers_;
   std::map<TimerId, TimePoint> timesById_;
   TimerId lastTimer_ = 0;
   TimerId spareFramesTimer_ = 0;

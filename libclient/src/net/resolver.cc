@@ -25,7 +25,7 @@ Result<std::vector<SocketAddress>> lookUpSafely(const LookUp& lookUp, const std:
 
 /// State shared by the lookup thread and the resolver.
 struct Resolver::Lookup {
-  std::pair<std::string, std::uint16_t> hostAndPort;
+  HostAndPort hostAndPort = {};
   std::vector<Callback> callbacks;  ///< loop thread only
   Mutex mutex;
   Resolver* resolver KLAMM_GUARDED_BY(mutex) = nullptr;  ///< null once the resolver has gone
@@ -44,7 +44,7 @@ void Resolver::resolve(const std::string& host, std::uint16_t port, Callback cal
     callback(std::move(numeric));
     return;
   }
-  auto hostAndPort = std::pair(host, port);
+  HostAndPort hostAndPort{host, port};
   if (const auto at = running_.find(hostAndPort); at != running_.end()) {
     at->second->callbacks.push_back(std::move(callback));
     return;
@@ -59,7 +59,7 @@ void Resolver::resolve(const std::string& host, std::uint16_t port, Callback cal
   running_.emplace(std::move(hostAndPort), lookup);
   try {
     startThread([lookup, lookUp = lookUp_] {
-      auto result = lookUpSafely(lookUp, lookup->hostAndPort.first, lookup->hostAndPort.second);
+      auto result = lookUpSafely(lookUp, lookup->hostAndPort.host, lookup->hostAndPort.port);
       {
         const MutexLock lock(lookup->mutex);
         lookup->result = std::move(result);

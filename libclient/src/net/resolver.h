@@ -1,6 +1,7 @@
 #pragma once
 // Non-blocking name resolution.
 
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -33,12 +34,17 @@ class Resolver {
 
  private:
   struct Lookup;
+  struct HostAndPort {
+    std::string host;
+    std::uint16_t port;
+    friend std::strong_ordering operator<=>(const HostAndPort&, const HostAndPort&) = default;
+  };
   static bool postResult(const std::shared_ptr<Lookup>& lookup) noexcept;
   static void deliverResult(const std::shared_ptr<Lookup>& lookup);
 
   Loop& loop_;
   LookUp lookUp_;
-  std::map<std::pair<std::string, std::uint16_t>, std::shared_ptr<Lookup>> running_;
+  std::map<HostAndPort, std::shared_ptr<Lookup>> running_;
 };
 
 }  // namespace klamm::net

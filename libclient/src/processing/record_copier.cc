@@ -53,7 +53,7 @@ std::int32_t RecordCopier::decode(const TopicPartition& partition, const detail:
     const detail::RawRecord raw = detail::decodeRecord(run, at);
     const std::int64_t bytes = (raw.end - at) + std::ssize(partition.topic) + PendingRecord::kOverhead;
     if (!capacity_.fits(bytes)) {
-      refused_.emplace(partition, bytes);
+      refused_ = RefusedRecord{partition, bytes};
       return taken;
     }
     PendingRecord& pending = records_.emplace_back();
@@ -81,8 +81,10 @@ std::optional<TopicPartition> RecordCopier::admit(const detail::FetchedRecords& 
                run.from, expected);
     }
   }
-  const auto isFull = [this](Scheduler& scheduler) { return scheduler.pauseIfFull(refused_->first, refused_->second); };
-  if (refused_ && dispatcher_.with(isFull)) return refused_->first;
+  const auto isFull = [this](Scheduler& scheduler) {
+    return scheduler.pauseIfFull(refused_->partition, refused_->bytes);
+  };
+  if (refused_ && dispatcher_.with(isFull)) return refused_->partition;
   return std::nullopt;
 }
 

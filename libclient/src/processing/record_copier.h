@@ -32,6 +32,11 @@ class RecordCopier final : public detail::RecordDecoder {
   [[nodiscard]] std::optional<TopicPartition> admit(const detail::FetchedRecords& fetched, const Log& log);
 
  private:
+  struct RefusedRecord {
+    TopicPartition partition;
+    std::int64_t bytes;
+  };
+
   void enter(const TopicPartition& partition);
   [[nodiscard]] std::uint64_t laneOf(const detail::RawRecord& raw) const noexcept;
   void setDue(PendingRecord& pending, const detail::RawRecord& raw) const;
@@ -42,7 +47,7 @@ class RecordCopier final : public detail::RecordDecoder {
   const Clock& clock_;
   std::list<PendingRecord> records_;
   std::int64_t bytes_ = 0;
-  std::optional<std::pair<TopicPartition, std::int64_t>> refused_;  ///< with the record's size
+  std::optional<RefusedRecord> refused_;
 
   // The partition that is being read.
   TopicPartition partition_;

@@ -250,7 +250,7 @@ void Scheduler::release(PendingRecord& pending) {
 void Scheduler::makeReady(PendingRecord& pending) {
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Ready);
   auto& ready = pending.assignment->ready;
-  ready.emplace_back(pending.sequence, &pending);
+  ready.push_back({pending.sequence, &pending});
   std::push_heap(ready.begin(), ready.end(), std::greater());
   if (ready.size() == 1) turns_.push_back(pending.assignment);
 }
@@ -303,7 +303,7 @@ PendingRecord& Scheduler::start() {
   if (ready.size() > 1) turns_.push_back(&assignment);
   turns_.pop_front();
   std::pop_heap(ready.begin(), ready.end(), std::greater());
-  PendingRecord& pending = *ready.back().second;
+  PendingRecord& pending = *ready.back().pending;
   ready.pop_back();
   KLAMM_CHECK(pending.previousInLane == nullptr);
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Running);

@@ -3,6 +3,7 @@
 
 #include <klamm/record.h>
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -22,6 +23,13 @@
 
 namespace klamm::processing {
 
+/// Copies the sequence, so that ordering a heap does not read the records. Threading: value type.
+struct ReadyRecord {
+  std::int64_t sequence = 0;
+  PendingRecord* pending = nullptr;
+  friend auto operator<=>(const ReadyRecord&, const ReadyRecord&) = default;
+};
+
 /// A partition, from the time that it is assigned until it is abandoned. If the partition comes back, it gets a new
 /// Assignment, so a late result cannot be mistaken for that of the same offset's new delivery.
 /// Threading: belongs to the Scheduler. The first four members never change.
@@ -34,7 +42,7 @@ struct Assignment {
   bool isDraining = false;   ///< no further record starts
   bool isAbandoned = false;  ///< results no longer count
   std::list<PendingRecord> unfinished = {};
-  std::vector<std::pair<std::int64_t, PendingRecord*>> ready = {};  ///< a heap with the lowest sequence on top
+  std::vector<ReadyRecord> ready = {};  ///< a heap with the lowest sequence on top
   std::int64_t bytes = 0;
   std::int64_t active = 0;  ///< records that are running, or on their way to another topic
 

@@ -16,6 +16,12 @@
 
 namespace klamm::serdes {
 
+/// The value has no type, so that the containers are compiled once for all caches. Threading: value type.
+struct LruEntry {
+  std::string key;
+  std::shared_ptr<const void> value;
+};
+
 /// Drops the least recently used entry when it is full. Threading: one thread at a time.
 template <class T>
 class LruCache {
@@ -26,24 +32,24 @@ class LruCache {
     const auto found = index_.find(key);
     if (found == index_.end()) return nullptr;
     entries_.splice(entries_.begin(), entries_, found->second);
-    return std::static_pointer_cast<const T>(found->second->second);
+    return std::static_pointer_cast<const T>(found->second->value);
   }
 
   void put(std::string_view key, std::shared_ptr<const T> value) {
     if (!find(key)) {
       Entries added{{std::string(key), nullptr}};
-      index_.emplace(added.front().first, added.begin());
+      index_.emplace(added.front().key, added.begin());
       entries_.splice(entries_.begin(), added);
     }
-    entries_.front().second = std::move(value);
-    KLAMM_CHECK(index_.size() == entries_.size() && entries_.front().first == key);
+    entries_.front().value = std::move(value);
+    KLAMM_CHECK(index_.size() == entries_.size() && entries_.front().key == key);
     if (entries_.size() <= capacity_) return;
-    index_.erase(entries_.back().first);
+    index_.erase(entries_.back().key);
     entries_.pop_back();
   }
 
  private:
-  using Entries = std::list<std::pair<std::string, std::shared_ptr<const void>>>;  // compiled once for all T
+  using Entries = std::list<LruEntry>;
 
   const std::size_t capacity_;
   Entries entries_;

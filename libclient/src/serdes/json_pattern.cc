@@ -49,15 +49,19 @@ class PatternTranslator {
     int max = 0;
     bool isOpen = false;  ///< then max equals min
   };
+  struct CharacterRun {
+    std::string pattern;
+    RepeatCounts length;
+  };
   /// Translates ^x{min,max}$, where x is one character, to ^x*$. The caller checks the length. That is the usual form
   /// of a large repeat, and has no limit this way.
-  std::optional<std::pair<std::string, RepeatCounts>> runWithoutLength() {
+  std::optional<CharacterRun> runWithoutLength() {
     if (!take("^") || rest_.empty() || startsWithAny("()") || startsWithoutCharacter()) return std::nullopt;
     const auto character = atom();
     if (!character || !take("{")) return std::nullopt;
     const auto counts = takeCounts();
     if (!counts || rest_ != "$") return std::nullopt;
-    return std::pair('^' + character->text + "*$", *counts);
+    return CharacterRun{'^' + character->text + "*$", *counts};
   }
 
  private:
@@ -277,9 +281,9 @@ Result<JsonPattern> JsonPattern::compile(std::string_view pattern, int& budget) 
   JsonPattern result;
   std::string translated;
   if (const auto simple = PatternTranslator(pattern).runWithoutLength()) {
-    translated = simple->first;
-    result.minLength_ = static_cast<std::size_t>(simple->second.min);
-    if (!simple->second.isOpen) result.maxLength_ = static_cast<std::size_t>(simple->second.max);
+    translated = simple->pattern;
+    result.minLength_ = static_cast<std::size_t>(simple->length.min);
+    if (!simple->length.isOpen) result.maxLength_ = static_cast<std::size_t>(simple->length.max);
   } else {
     KLAMM_TRY_ASSIGN(translated, PatternTranslator(pattern).run());
   }

@@ -52,7 +52,10 @@ void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
 
 void failOnLoop(net::Loop& loop, std::unique_ptr<Call> call, Error error) {
   const auto held = std::make_shared<std::pair<std::unique_ptr<Call>, Error>>(std::move(call), std::move(error));
-  const auto failCall = [held] { held->first->fail(std::move(held->second)); };
+  const auto failCall = [held] {
+    auto& [heldCall, heldError] = *held;
+    heldCall->fail(std::move(heldError));
+  };
   if (!loop.post(failCall)) failCall();
 }
 

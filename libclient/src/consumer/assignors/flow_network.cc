@@ -1,6 +1,7 @@
 #include "consumer/assignors/flow_network.h"
 
 #include <algorithm>
+#include <compare>
 #include <functional>
 #include <limits>
 #include <queue>
@@ -48,12 +49,16 @@ std::int64_t FlowNetwork::reducedCost(const Vertex& from, const Edge& edge) cons
 
 /// Makes the cheapest paths to the sink cost 0. Returns false if there is no path.
 bool FlowNetwork::updatePotentials() {
-  using Entry = std::pair<std::int64_t, std::size_t>;
+  struct Entry {
+    std::int64_t distance;
+    std::size_t node;
+    auto operator<=>(const Entry&) const = default;
+  };
   std::priority_queue<Entry, std::vector<Entry>, std::greater<>> queue;
   for (Vertex& node : nodes_) node.distance = kNoDistance;
   nodes_[kSource].distance = 0;
-  queue.emplace(0, kSource);
-  while (!queue.empty() && queue.top().first < nodes_[kSink].distance) {
+  queue.push({0, kSource});
+  while (!queue.empty() && queue.top().distance < nodes_[kSink].distance) {
     const auto [distance, number] = queue.top();
     queue.pop();
     const Vertex& node = nodes_[number];
@@ -64,7 +69,7 @@ bool FlowNetwork::updatePotentials() {
       const std::int64_t further = distance + reducedCost(node, edge);
       if (further >= nodes_[edge.to].distance) continue;
       nodes_[edge.to].distance = further;
-      queue.emplace(further, edge.to);
+      queue.push({further, edge.to});
     }
   }
   if (!isReachable(kSink)) return false;

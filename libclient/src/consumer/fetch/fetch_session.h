@@ -84,10 +84,14 @@ class FetchSession {
   [[nodiscard]] std::int32_t epoch() const noexcept { return epoch_; }
 
  private:
-  using Key = std::pair<std::string_view, std::int32_t>;
+  struct Key {
+    std::string_view topic;
+    std::int32_t partition;
+    friend bool operator==(const Key&, const Key&) = default;
+  };
   struct KeyHash {
     std::size_t operator()(const Key& key) const noexcept {
-      return std::hash<std::string_view>()(key.first) + static_cast<std::size_t>(key.second);
+      return std::hash<std::string_view>()(key.topic) + static_cast<std::size_t>(key.partition);
     }
   };
   struct Entry {

@@ -11,10 +11,10 @@ namespace {
 
 Error recordError(const Completion& completion, std::int32_t index) {
   const auto at = std::find_if(completion.recordErrors.begin(), completion.recordErrors.end(),
-                               [index](const auto& entry) { return entry.first == index; });
+                               [index](const auto& entry) { return entry.batchIndex == index; });
   // The broker returns one code per batch. If several records are invalid, we cannot tell which one it applies to.
   const ErrorCode code = completion.recordErrors.size() == 1 ? completion.error.code() : ErrorCode::InvalidRecord;
-  if (at != completion.recordErrors.end()) return {code, at->second};
+  if (at != completion.recordErrors.end()) return {code, at->message};
   return ErrorCode::BatchRejected;
 }
 

@@ -137,6 +137,11 @@ struct Batch {
 
 /// A batch's result, to be passed to its callbacks with no locks held. Threading: one thread.
 struct Completion {
+  struct RecordError {
+    std::int32_t batchIndex;
+    std::string message;
+  };
+
   const BatchQueue* queue = nullptr;
   RecordCallbacks callbacks = {};
   std::uint64_t generation = 0;
@@ -145,8 +150,8 @@ struct Completion {
   Error error = {};
   std::int64_t baseOffset = -1;
   std::int64_t logAppendTime = record::kNoTimestamp;
-  /// Per-record errors (KIP-467), as index and message.
-  std::vector<std::pair<std::int32_t, std::string>> recordErrors = {};
+  /// Per-record errors (KIP-467).
+  std::vector<RecordError> recordErrors = {};
 
   /// Runs every callback, and logs those that throw. Returns true if the batch failed and a record had no callback.
   [[nodiscard]] bool run(const Log& log) noexcept;

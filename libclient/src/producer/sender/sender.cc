@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <tuple>
+#include <compare>
 
 #include "base/check.h"
 #include "base/simulation.h"
@@ -61,8 +61,8 @@ class BatchIndex {
     entries_.reserve(request.batches.size());
     for (auto& batch : request.batches) {
       const BatchQueue& queue = batch->queue;
-      entries_.emplace_back(
-          Key{queue.partition, byId ? batch->topicId : Uuid(), byId ? "" : std::string_view(queue.topic.name)}, &batch);
+      const Key key{queue.partition, byId ? batch->topicId : Uuid(), byId ? "" : std::string_view(queue.topic.name)};
+      entries_.push_back({key, &batch});
     }
     std::sort(entries_.begin(), entries_.end());
   }
@@ -72,13 +72,24 @@ class BatchIndex {
                                              std::int32_t partition) const {
     const Key key{partition, topic.name.empty() ? topic.topicId : Uuid(), topic.name};
     const auto at =
-        std::partition_point(entries_.begin(), entries_.end(), [&key](const auto& entry) { return entry.first < key; });
-    return at != entries_.end() && at->first == key && *at->second != nullptr ? at->second : nullptr;
+        std::partition_point(entries_.begin(), entries_.end(), [&key](const auto& entry) { return entry.key < key; });
+    return at != entries_.end() && at->key == key && *at->batch != nullptr ? at->batch : nullptr;
   }
 
  private:
-  using Key = std::tuple<std::int32_t, Uuid, std::string_view>;
-  std::vector<std::pair<Key, std::unique_ptr<Batch>*>> entries_;
+  struct Key {
+    std::int32_t partition;
+    Uuid topicId;
+    std::string_view topic;
+    std::strong_ordering operator<=>(const Key&) const = default;
+  };
+  struct Entry {
+    Key key;
+    std::unique_ptr<Batch>* batch;
+    std::strong_ordering operator<=>(const Entry&) const = default;
+  };
+
+  std::vector<Entry> entries_;
 };
 
 }  // namespace
@@ -615,9 +626,9 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
     completer_.retry(std::move(batch), error, actions);
     return;
   }
-  std::vector<std::pair<std::int32_t, std::string>> recordErrors;
+  std::vector<Completion::RecordError> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
-    recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
+    recordErrors.push_back({record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid")});
   if (!retriable && client::storedAfter(code) == client::BatchInLog::NotThisTime)
     idempotence_.passOnSequence(stateOf(queue).sequences, *batch);
   // In a transaction that has failed, this code only means that an earlier batch has left a gap.

@@ -33,7 +33,7 @@ bool LoginManager::hasValidCredential() const {
 
 void LoginManager::begin(const void* connection, const std::string& host, ClientCallback callback) {
   if (isClosed_) return;
-  const Key key(connection, host);
+  const Key key{connection, host};
   waiters_[key].callback = std::move(callback);
   if (hasValidCredential()) {
     serveWaiters();
@@ -119,7 +119,7 @@ void LoginManager::serveWaiters() {
     const auto client = std::make_shared<std::unique_ptr<SaslClient>>();
     calls_.run(
         credential_->beginBlocks(),
-        [credential = credential_, host = key.second, client](const std::atomic<bool>&) -> Status {
+        [credential = credential_, host = key.host, client](const std::atomic<bool>&) -> Status {
           KLAMM_TRY_ASSIGN(*client, credential->begin(host));
           return {};
         },

@@ -1,6 +1,7 @@
 #pragma once
 // Keeps one client's credential fresh, and starts the logins of its connections.
 
+#include <compare>
 #include <functional>
 #include <map>
 #include <memory>
@@ -42,7 +43,11 @@ class LoginManager {
   void shutDown() noexcept;
 
  private:
-  using Key = std::pair<const void*, std::string>;
+  struct Key {
+    const void* connection;
+    std::string host;
+    friend std::strong_ordering operator<=>(const Key&, const Key&) = default;
+  };
   struct Waiter {
     ClientCallback callback = {};
     bool hasCredential = false;  ///< Credential::begin() is running for it
