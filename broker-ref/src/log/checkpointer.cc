@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "log/directory_names.h"
 
 namespace klamm::broker::log {
@@ -230,8 +231,12 @@ void Checkpointer::save(Executor& worker, Done done) {
 void Checkpointer::noteSaved(const Contents& contents) {
   if (contents.number == collected_)
     for (const auto& [path, rows] : contents.files) saved_[path] = rows;
-  for (const auto& removed : contents.without)
-    if (const auto found = stale_.find(removed.first); found != stale_.end() && *found == removed) stale_.erase(found);
+  for (const auto& [partition, removal] : contents.without) {
+    const auto found = stale_.find(partition);
+    if (found == stale_.end()) continue;
+    KLAMM_CHECK(found->second >= removal);  // only a later removal may keep the entry stale
+    if (found->second == removal) stale_.erase(found);
+  }
 }
 
 /// Runs even if the disk was too full to save the checkpoints, because nothing else would free space.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "log/lost_records.h"
 
 namespace klamm::broker::log {
@@ -112,7 +113,8 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   opened->compactionHistory() = offsets.history.value_or(config.compact ? unknown : CompactionHistory());
   opened->setStartInDoubt(hasLostStart(*opened, offsets));
   directories_.lost().erase(partition);
-  logs_.emplace(partition, OpenLog{*std::move(log), directory});
+  const bool isOnlyLog = logs_.emplace(partition, OpenLog{*std::move(log), directory}).second;
+  KLAMM_CHECK(isOnlyLog);
   return opened;
 }
 
@@ -196,6 +198,7 @@ Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
   const auto found = logs_.find(partition);
   LogDirectory* directory = found == logs_.end() ? holderOfUnused(partition) : found->second.directory;
   if (found == logs_.end()) return directory == nullptr ? Status() : remover_.remove(*directory, partition, worker);
+  KLAMM_CHECK(directory->partitions.contains(partition));  // otherwise the checkpoints have omitted an open log
   PartitionLog& log = *found->second.log;
   const Uuid topicId = log.topicId();
   log.takeOffline(Error(ErrorCode::KafkaStorageError, "the topic was deleted"));

@@ -6,6 +6,8 @@
 #include <map>
 #include <set>
 
+#include "base/check.h"
+
 namespace klamm::broker::log {
 
 /// Identifies each transaction by its first offset. One that has ended stays unstable until its marker is committed.
@@ -18,6 +20,7 @@ namespace klamm::broker::log {
 class OpenTransactions {
  public:
   void begin(std::int64_t firstOffset) {
+    KLAMM_CHECK(firstOffset >= 0);  // a negative offset means no transaction, so no marker would end it
     open_.insert(firstOffset);
     unstable_.insert(firstOffset);
   }

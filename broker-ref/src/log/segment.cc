@@ -7,6 +7,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/check.h"
 #include "log/batch_scanner.h"
 #include "log/validator.h"
 
@@ -355,6 +356,7 @@ Result<Segment::CheckResult> Segment::check(const std::function<void(const Batch
     const bool inRange = header.baseOffset >= next && header.lastOffsetDelta >= 0 &&
                          header.baseOffset - baseOffset_ <= kMaxOffsets - header.lastOffsetDelta;
     if (!inRange || !scanner.crcMatches()) break;
+    KLAMM_CHECK((*found)->position == result.good);  // recovery must truncate at a batch boundary
     BatchLocation location = (*found)->location();
     if (location.position == 0) firstTimestamp_ = location.maxTimestamp;
     indexBatch(location);
@@ -364,6 +366,7 @@ Result<Segment::CheckResult> Segment::check(const std::function<void(const Batch
   }
   indexesChecked_ = true;
   result.nextOffset = next;
+  KLAMM_CHECK(result.good <= result.stored);
   size_ = result.good;
   if (result.isWhole()) return result;
   KLAMM_TRY_ASSIGN(result.hasLaterBatches, hasBatchAfter(*open, result.good, result.stored, next));

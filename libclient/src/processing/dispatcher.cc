@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/check.h"
 #include "base/time_limit.h"
 #include "client/errors/cause.h"
 
@@ -57,6 +58,7 @@ bool Dispatcher::allowsStarts() const noexcept { return !isStopping() && clock_.
 bool Dispatcher::mayStart() const noexcept { return scheduler_.canStart() && allowsStarts(); }
 
 void Dispatcher::wakeThreads() noexcept {
+  KLAMM_CHECK(!isWakingWorker_ || idleWorkers_ > 0);  // only a waiting worker clears the flag
   if (idleWorkers_ > 0 && !isWakingWorker_ && mayStart()) {
     isWakingWorker_ = true;
     hasWork_.notifyOne();

@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/check.h"
 #include "base/process.h"
 #include "client/config/config_table.h"
 #include "processing/forwarder.h"
@@ -213,6 +214,7 @@ void Processor::reportSlowHandlers(TimePoint now) {
 }
 
 void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Progress>& progress, const Error& error) {
+  KLAMM_CHECK(nextCommit_ == TimePoint::max() && !mayCommitEarly_);  // one commit at a time
   if (!error) {
     dispatcher_->with([&](Scheduler& scheduler) { scheduler.onCommitted(progress); });
     static_cast<void>(consumer_->releaseResets(offsets));  // fails only if the consumer has failed or is closed
