@@ -159,7 +159,7 @@ def check_c(installed, work):
         example = run(
             sys.executable,
             "-B",
-            HERE.parent / "integration" / "bindings" / "header_example.py",
+            HERE.parent / "integration" / "bindings" / "c" / "header_example.py",
             installed.prefix / "include" / "klamm.h",
         )
         (work / "main.c").write_text(example.replace("localhost:9092", address))

@@ -134,7 +134,7 @@ class ShareTrial(processing_kills.Groups):
         assert letters, "there are no dead letters"
         records = [(partition, offset) for partition, end in self.finished.items() for offset in range(end)]
         deliveries = [
-            partition for make in self.groups for process in make.members for partition in make.deliveries(process)
+            delivery for make in self.groups for process in make.members for delivery in make.deliveries(process)
         ]
         share_history.check(records, deliveries, letters)
         failed = sum(not partition.confirmed for partition in deliveries)
