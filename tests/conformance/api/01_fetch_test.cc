@@ -42,9 +42,9 @@ TEST_F(Fetch, RejectsInvalidRequests) {
 
 TEST_F(TransactionalFetch, StopsAtTheLastStableOffsetAndListsAbortedTransactionsInEveryVersion) {
   append();
-  EXPECT_EQ(write(producer_), ErrorCode::None);
-  finish(producer_, kAbort);
-  EXPECT_EQ(write(producer_), ErrorCode::None);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
+  completeTransaction(producer_, kAbort);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
   for (std::int16_t version = 4; version <= 18; ++version) {
     SCOPED_TRACE(version);
     const auto committed = fetch(fetchRequest(0, kReadCommitted), version);
@@ -65,37 +65,38 @@ TEST_F(TransactionalFetch, StopsAtTheLastStableOffsetAndListsAbortedTransactions
 }
 
 TEST_F(TransactionalFetch, OmitsTransactionsAbortedBeforeTheFetchOffset) {
-  EXPECT_EQ(write(producer_), ErrorCode::None);
-  finish(producer_, kAbort);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
+  completeTransaction(producer_, kAbort);
   append();
   EXPECT_EQ(fetch(fetchRequest(1, kReadCommitted)).abortedTransactions.value().size(), 1U);
   EXPECT_EQ(fetch(fetchRequest(2, kReadCommitted)).abortedTransactions.value().size(), 0U);
 }
 
 TEST_F(TransactionalFetch, AMarkerSmallerThanMinBytesStillWakesAWaitingFetch) {
-  for (int sequence = 0; sequence < 5; ++sequence) EXPECT_EQ(write(producer_, sequence), ErrorCode::None);
+  for (int sequence = 0; sequence < 5; ++sequence)
+    EXPECT_EQ(produceTransactional(producer_, sequence), ErrorCode::None);
   auto request = fetchRequest(0, kReadCommitted);
   request.minBytes = 300;
   request.maxWaitMs = 60'000;
   RawClient consumer;
   consumer.send(request, 12);
   EXPECT_TRUE(consumer.isSilentFor(50));
-  finish(producer_, kCommit);
+  completeTransaction(producer_, kCommit);
   EXPECT_EQ(batchesOf(consumer.receive<protocol::FetchRequest>(12).responses.at(0).partitions.at(0)).size(), 6U);
 }
 
 TEST_F(TransactionalFetch, TheOldestTransactionHoldsTheLastStableOffsetButNotBelowTheLogStart) {
   ProducerIdentity second = newProducer();
   append();
-  EXPECT_EQ(write(producer_), ErrorCode::None);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
   append();
-  EXPECT_EQ(write(second), ErrorCode::None);
-  finish(second, kCommit);
+  EXPECT_EQ(produceTransactional(second), ErrorCode::None);
+  completeTransaction(second, kCommit);
   EXPECT_EQ(lastStableOffset(), 1);
   EXPECT_EQ(deleteBefore(2).lowWatermark, 2);
   EXPECT_EQ(lastStableOffset(), 2);
   EXPECT_EQ(batchesOf(fetch(fetchRequest(2, kReadCommitted))).size(), 0U);
-  finish(producer_, kAbort);
+  completeTransaction(producer_, kAbort);
   EXPECT_EQ(lastStableOffset(), 6);
   EXPECT_EQ(fetch(fetchRequest(2, kReadCommitted)).abortedTransactions.value().at(0).firstOffset, 1);
 }

@@ -9,32 +9,32 @@ class OffsetCommit : public Groups {};
 
 TEST_F(OffsetCommit, IsAcceptedInEveryVersionFromAMemberAndFromOutsideAnEmptyGroup) {
   for (std::int16_t version = 2; version <= 10; ++version)
-    EXPECT_EQ(commit("", -1, version), ErrorCode::None) << version;
-  const std::string member = stableMember();
+    EXPECT_EQ(commit("", kNoGeneration, version), ErrorCode::None) << version;
+  const std::string member = joinAndSync();
   for (std::int16_t version = 2; version <= 10; ++version)
     EXPECT_EQ(commit(member, 1, version), ErrorCode::None) << version;
 }
 
 TEST_F(OffsetCommit, RejectsUnknownMembersAndOtherGenerations) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   EXPECT_EQ(commit(member, 9), ErrorCode::IllegalGeneration);
   EXPECT_EQ(commit("stranger", 1), ErrorCode::UnknownMemberId);
-  EXPECT_EQ(commit("", -1), ErrorCode::UnknownMemberId);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::UnknownMemberId);
   auto request = commitRequest(member, 1);
   request.groupInstanceId = "nobody";
   EXPECT_EQ(commit(request, 9), ErrorCode::UnknownMemberId);
 }
 
 TEST_F(OffsetCommit, IsRejectedBetweenJoinAndSync) {
-  const auto joined = joinFully({});
+  const auto joined = joinRetryingWithMemberId({});
   EXPECT_EQ(commit(joined.memberId, joined.generationId), ErrorCode::RebalanceInProgress);
 }
 
 TEST_F(OffsetCommit, RejectsAMemberThatLeft) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   EXPECT_EQ(leave(member), ErrorCode::None);
   EXPECT_EQ(commit(member, 1), ErrorCode::UnknownMemberId);
-  EXPECT_EQ(commit(member, -1), ErrorCode::None);
+  EXPECT_EQ(commit(member, kNoGeneration), ErrorCode::None);
 }
 
 TEST_F(OffsetCommit, RejectsAnUnknownGroupWithAVersionSpecificError) {
@@ -43,7 +43,7 @@ TEST_F(OffsetCommit, RejectsAnUnknownGroupWithAVersionSpecificError) {
 }
 
 TEST_F(OffsetCommit, ReportsUnknownTopicsAndPartitionsIndividually) {
-  auto request = commitRequest("", -1);
+  auto request = commitRequest("", kNoGeneration);
   request.topics.back().partitions.resize(3, request.topics.back().partitions.front());
   request.topics.back().partitions[1].partitionIndex = 9;
   request.topics.back().partitions[2].partitionIndex = -1;
@@ -60,7 +60,7 @@ TEST_F(OffsetCommit, ReportsUnknownTopicsAndPartitionsIndividually) {
 }
 
 TEST_F(OffsetCommit, ReportsAnUnknownTopicId) {
-  auto request = commitRequest("", -1);
+  auto request = commitRequest("", kNoGeneration);
   request.topics.back().topicId = {.high = 1, .low = 2};
   EXPECT_EQ(commit(request, 10), ErrorCode::UnknownTopicId);
   request.topics.back().topicId = {};
@@ -68,7 +68,7 @@ TEST_F(OffsetCommit, ReportsAnUnknownTopicId) {
 }
 
 TEST_F(OffsetCommit, RejectsMetadataLongerThan4096Characters) {
-  auto request = commitRequest("", -1);
+  auto request = commitRequest("", kNoGeneration);
   request.topics.back().partitions.back().committedMetadata = std::string(4096, 'x');
   EXPECT_EQ(commit(request, 9), ErrorCode::None);
   request.topics.back().partitions.back().committedMetadata = std::string(4097, 'x');

@@ -38,7 +38,7 @@ class OffsetFetch : public Groups {
 };
 
 TEST_F(OffsetFetch, ReportsCommittedOffsetsInEveryVersion) {
-  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   for (std::int16_t version = 1; version <= 10; ++version) {
     const auto response = client_.call(request(version, false), version);
     const auto check = [&](const auto& topic) {
@@ -57,7 +57,7 @@ TEST_F(OffsetFetch, ReportsCommittedOffsetsInEveryVersion) {
 }
 
 TEST_F(OffsetFetch, ReportsAllTopicsWhenNoneIsNamed) {
-  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   for (std::int16_t version = 2; version <= 10; ++version) {
     const auto response = client_.call(request(version, true), version);
     EXPECT_EQ(version < 8 ? response.topics.size() : response.groups.front().topics.size(), 1U) << version;
@@ -72,7 +72,7 @@ TEST_F(OffsetFetch, AGroupThatDoesNotExistIsNotAnError) {
 }
 
 TEST_F(OffsetFetch, ReturnsSeveralGroupsInRequestOrder) {
-  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   auto several = request(9, true);
   several.groups.push_back(several.groups.front());
   several.groups.back().groupId = uniqueName("none");
@@ -96,28 +96,28 @@ TEST_F(OffsetFetch, ReportsAnUnknownTopicId) {
 class TransactionalOffsetFetch : public Transactions {};
 
 TEST_F(TransactionalOffsetFetch, APendingOffsetIsUnstableEvenAfterItsMemberLeaves) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   EXPECT_EQ(commit(member, 1), ErrorCode::None);
-  auto request = offsetRequest(producer_, 9);
+  auto request = txnOffsetCommitRequest(producer_, 9);
   request.memberId = member;
   request.generationIdOrMemberEpoch = 1;
-  EXPECT_EQ(sendOffset(request), ErrorCode::None);
+  EXPECT_EQ(txnOffsetCommit(request), ErrorCode::None);
   EXPECT_EQ(leave(member), ErrorCode::None);
   EXPECT_EQ(fetchOffset(false).committedOffset, 5);
   EXPECT_EQ(fetchOffset(true).errorCode, ErrorCode::UnstableOffsetCommit);
   EXPECT_EQ(fetchOffset(true).committedOffset, -1);
-  finish(producer_, kCommit);
+  completeTransaction(producer_, kCommit);
   EXPECT_EQ(fetchOffset(true).committedOffset, 9);
 }
 
 TEST_F(TransactionalOffsetFetch, AllTopicsMeansThoseWithCommittedOffsets) {
-  EXPECT_EQ(sendOffset(offsetRequest(producer_, 9)), ErrorCode::None);
+  EXPECT_EQ(txnOffsetCommit(txnOffsetCommitRequest(producer_, 9)), ErrorCode::None);
   protocol::OffsetFetchRequest request;
   request.requireStable = true;
   request.groups.emplace_back().groupId = group_;
   request.groups[0].topics.reset();
   EXPECT_EQ(client_.call(request, 9).groups.at(0).topics.size(), 0U);
-  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   for (std::int16_t version = 8; version <= 10; ++version) {
     SCOPED_TRACE(version);
     EXPECT_EQ(client_.call(request, version).groups.at(0).topics.at(0).partitions.at(0).errorCode,

@@ -38,14 +38,14 @@ TEST_F(JoinGroup, RejectsInvalidRequests) {
 }
 
 TEST_F(JoinGroup, RejectsProtocolsThatTheMembersDoNotUse) {
-  stableMember();
+  joinAndSync();
   EXPECT_EQ(join({.version = 3, .protocol = "other"}).errorCode, ErrorCode::InconsistentGroupProtocol);
   EXPECT_EQ(join({.version = 3, .type = "connect"}).errorCode, ErrorCode::InconsistentGroupProtocol);
   EXPECT_EQ(join({.version = 3, .protocol = "other"}).protocolName, "");
 }
 
 TEST_F(JoinGroup, ASecondMemberWaitsUntilTheFirstRejoins) {
-  const std::string first = stableMember();
+  const std::string first = joinAndSync();
   RawClient other;
   other.send(joinRequest({.version = 3}), 3);
   EXPECT_TRUE(eventually([&] { return describe(6).groupState == "PreparingRebalance"; }));

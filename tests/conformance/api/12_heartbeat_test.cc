@@ -8,7 +8,7 @@ namespace {
 class Heartbeat : public Groups {};
 
 TEST_F(Heartbeat, IsAcceptedInEveryVersionFromAMember) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   for (std::int16_t version = 0; version <= 4; ++version)
     EXPECT_EQ(heartbeat(member, 1, {}, version), ErrorCode::None) << version;
 }

@@ -13,13 +13,13 @@ TEST_F(LeaveGroup, ReturnsATopLevelErrorInOldVersions) {
   request.memberId = "stranger";
   for (std::int16_t version = 0; version <= 2; ++version)
     EXPECT_EQ(client_.call(request, version).errorCode, ErrorCode::UnknownMemberId);
-  request.memberId = stableMember();
+  request.memberId = joinAndSync();
   EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::None);
   EXPECT_EQ(describe(6).groupState, "Empty");
 }
 
 TEST_F(LeaveGroup, ReturnsAResultPerMemberInNewVersions) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   protocol::LeaveGroupRequest request;
   request.groupId = group_;
   request.members.resize(5);

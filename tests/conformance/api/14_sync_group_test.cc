@@ -8,7 +8,7 @@ namespace {
 class SyncGroup : public Groups {};
 
 TEST_F(SyncGroup, ReturnsTheAssignmentInEveryVersion) {
-  const auto joined = joinFully({});
+  const auto joined = joinRetryingWithMemberId({});
   for (std::int16_t version = 0; version <= 5; ++version) {
     const auto synced = sync(joined.memberId, 1, "A", version);
     EXPECT_EQ(synced.errorCode, ErrorCode::None) << version;
@@ -18,7 +18,7 @@ TEST_F(SyncGroup, ReturnsTheAssignmentInEveryVersion) {
 }
 
 TEST_F(SyncGroup, RejectsAWrongMemberGenerationOrProtocol) {
-  const auto joined = joinFully({});
+  const auto joined = joinRetryingWithMemberId({});
   EXPECT_EQ(sync("stranger", 1).errorCode, ErrorCode::UnknownMemberId);
   EXPECT_EQ(sync(joined.memberId, 7).errorCode, ErrorCode::IllegalGeneration);
   protocol::SyncGroupRequest request;

@@ -17,10 +17,10 @@ TEST_F(DescribeGroups, AMissingGroupIsReportedAsDeadAndIsAnErrorFromVersion6) {
 }
 
 TEST_F(DescribeGroups, ShowsEachState) {
-  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   EXPECT_EQ(describe(6).groupState, "Empty");
   EXPECT_EQ(describe(6).protocolType, "");
-  const auto joined = joinFully({});
+  const auto joined = joinRetryingWithMemberId({});
   const auto completing = describe(6);
   EXPECT_EQ(completing.groupState, "CompletingRebalance");
   EXPECT_EQ(completing.protocolData, "");

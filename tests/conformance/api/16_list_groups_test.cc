@@ -22,7 +22,7 @@ class ListGroups : public Groups {
 
 TEST_F(ListGroups, ShowsAGroupInEveryVersion) {
   EXPECT_FALSE(listed(5));
-  stableMember();
+  joinAndSync();
   for (std::int16_t version = 0; version <= 5; ++version) {
     const auto group = listed(version);
     ASSERT_TRUE(group) << version;
@@ -33,7 +33,7 @@ TEST_F(ListGroups, ShowsAGroupInEveryVersion) {
 }
 
 TEST_F(ListGroups, FiltersByStateAndTypeIgnoringCase) {
-  stableMember();
+  joinAndSync();
   EXPECT_TRUE(listed(5, {"stable"}));
   EXPECT_TRUE(listed(5, {"Empty", "STABLE"}));
   EXPECT_FALSE(listed(5, {"Empty"}));

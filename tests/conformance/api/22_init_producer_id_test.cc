@@ -11,7 +11,7 @@ TEST_F(InitProducerId, KeepsTheIdAndBumpsTheEpochInEveryVersion) {
   EXPECT_EQ(producer_.epoch, 0);
   for (std::int16_t version = 0; version <= 5; ++version) {
     SCOPED_TRACE(version);
-    const auto response = init({producer_.name}, version, 1000 + version);
+    const auto response = initProducerId({producer_.name}, version, 1000 + version);
     EXPECT_EQ(response.producerId, producer_.id);
     EXPECT_EQ(response.producerEpoch, version + 1);
     EXPECT_EQ(describeTransaction(producer_.name).transactionTimeoutMs, 1000 + version);
@@ -29,36 +29,36 @@ TEST_F(InitProducerId, GivesAnIdempotentProducerANewId) {
 }
 
 TEST_F(InitProducerId, RejectsInvalidRequests) {
-  const auto unnamed = init({""});
+  const auto unnamed = initProducerId({""});
   EXPECT_EQ(unnamed.errorCode, ErrorCode::InvalidRequest);
   EXPECT_EQ(unnamed.producerId, -1);
   EXPECT_EQ(unnamed.producerEpoch, -1);
-  EXPECT_EQ(init(producer_.withEpoch(-1)).errorCode, ErrorCode::InvalidRequest);
-  EXPECT_EQ(init({producer_.name, -1, 0}).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(initProducerId(producer_.withEpoch(-1)).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(initProducerId({producer_.name, -1, 0}).errorCode, ErrorCode::InvalidRequest);
   for (const int timeout : {-1, 0, 900'001})
-    EXPECT_EQ(init({producer_.name}, 5, timeout).errorCode, ErrorCode::InvalidTransactionTimeout) << timeout;
-  EXPECT_EQ(init({producer_.name}, 5, 900'000).errorCode, ErrorCode::None);
+    EXPECT_EQ(initProducerId({producer_.name}, 5, timeout).errorCode, ErrorCode::InvalidTransactionTimeout) << timeout;
+  EXPECT_EQ(initProducerId({producer_.name}, 5, 900'000).errorCode, ErrorCode::None);
 }
 
 TEST_F(InitProducerId, RecognizesARetriedEpochBump) {
-  EXPECT_EQ(init(producer_).producerEpoch, 1);
-  EXPECT_EQ(init(producer_).producerEpoch, 1);
-  EXPECT_EQ(init(producer_.withEpoch(1)).producerEpoch, 2);
-  EXPECT_EQ(init(producer_).errorCode, ErrorCode::ProducerFenced);
+  EXPECT_EQ(initProducerId(producer_).producerEpoch, 1);
+  EXPECT_EQ(initProducerId(producer_).producerEpoch, 1);
+  EXPECT_EQ(initProducerId(producer_.withEpoch(1)).producerEpoch, 2);
+  EXPECT_EQ(initProducerId(producer_).errorCode, ErrorCode::ProducerFenced);
 }
 
 TEST_F(InitProducerId, IgnoresTheIdentityIfTheTransactionalIdIsUnknown) {
-  const auto response = init({uniqueName("expired"), producer_.id, 7});
+  const auto response = initProducerId({uniqueName("expired"), producer_.id, 7});
   EXPECT_GT(response.producerId, producer_.id);
   EXPECT_EQ(response.producerEpoch, 0);
 }
 
 TEST_F(InitProducerId, ReportsFencingFromVersion4) {
-  EXPECT_EQ(init({producer_.name}).producerEpoch, 1);
+  EXPECT_EQ(initProducerId({producer_.name}).producerEpoch, 1);
   for (std::int16_t version = 3; version <= 5; ++version) {
     SCOPED_TRACE(version);
     for (const auto& wrong : {producer_, producer_.withEpoch(2), producer_.withEpoch(1).withWrongId()})
-      EXPECT_EQ(init(wrong, version).errorCode,
+      EXPECT_EQ(initProducerId(wrong, version).errorCode,
                 version < 4 ? ErrorCode::InvalidProducerEpoch : ErrorCode::ProducerFenced);
   }
 }
@@ -70,24 +70,24 @@ TEST_F(InitProducerId, AbortsTheTransactionOfAnOlderInstance) {
     if (version == kProduceV1) {
       EXPECT_EQ(addPartition(old), ErrorCode::None);
     }
-    EXPECT_EQ(write(old, 0, version), ErrorCode::None);
-    EXPECT_EQ(init({old.name}).errorCode, ErrorCode::ConcurrentTransactions);
+    EXPECT_EQ(produceTransactional(old, 0, version), ErrorCode::None);
+    EXPECT_EQ(initProducerId({old.name}).errorCode, ErrorCode::ConcurrentTransactions);
     awaitState(old, "CompleteAbort");
     EXPECT_EQ(describeTransaction(old.name).producerEpoch, 1);
-    EXPECT_EQ(init({old.name}).producerEpoch, 2);
+    EXPECT_EQ(initProducerId({old.name}).producerEpoch, 2);
     EXPECT_EQ(describeTransaction(old.name).transactionState, "Empty");
-    EXPECT_EQ(write(old, 1, version), ErrorCode::InvalidProducerEpoch);
+    EXPECT_EQ(produceTransactional(old, 1, version), ErrorCode::InvalidProducerEpoch);
     EXPECT_EQ(endTxn(old, kAbort).errorCode, ErrorCode::ProducerFenced);
-    EXPECT_EQ(init(old).errorCode, ErrorCode::ProducerFenced);
+    EXPECT_EQ(initProducerId(old).errorCode, ErrorCode::ProducerFenced);
   }
-  EXPECT_EQ(log(), "data@0 ABORT@1 data@0 ABORT@1");
+  EXPECT_EQ(batchTypesAndEpochs(), "data@0 ABORT@1 data@0 ABORT@1");
 }
 
 TEST_F(InitProducerId, AbortsTheCallersOwnTransaction) {
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
-  EXPECT_EQ(init(producer_).errorCode, ErrorCode::ConcurrentTransactions);
+  EXPECT_EQ(initProducerId(producer_).errorCode, ErrorCode::ConcurrentTransactions);
   awaitState(producer_, "CompleteAbort");
-  const auto retried = init(producer_);
+  const auto retried = initProducerId(producer_);
   EXPECT_EQ(retried.errorCode, ErrorCode::None);
   EXPECT_EQ(retried.producerEpoch, 1);
 }

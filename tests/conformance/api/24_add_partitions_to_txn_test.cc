@@ -13,7 +13,7 @@ TEST_F(AddPartitionsToTxn, BeginsATransactionInEveryVersion) {
     EXPECT_EQ(addPartition(producer_, version), ErrorCode::None);
     EXPECT_THAT(addPartitions(producer_, {0, 1}, version), ElementsAre(ErrorCode::None, ErrorCode::None));
     EXPECT_EQ(describeTransaction(producer_.name).topics.at(0).partitions.size(), 2U);
-    finish(producer_, kCommit, kEndTxnV1);
+    completeTransaction(producer_, kCommit, kEndTxnV1);
   }
 }
 
@@ -24,7 +24,7 @@ TEST_F(AddPartitionsToTxn, AddsNothingIfOnePartitionIsUnknown) {
                 ElementsAre(ErrorCode::UnknownTopicOrPartition, ErrorCode::OperationNotAttempted,
                             ErrorCode::UnknownTopicOrPartition));
   }
-  EXPECT_EQ(state(), "Empty");
+  EXPECT_EQ(transactionState(), "Empty");
 }
 
 TEST_F(AddPartitionsToTxn, RejectsAWrongIdentityAndReportsFencingFromVersion2) {

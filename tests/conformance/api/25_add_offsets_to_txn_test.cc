@@ -14,7 +14,7 @@ TEST_F(AddOffsetsToTxn, AddsTheGroupsPartitionInEveryVersion) {
     const auto described = describeTransaction(producer_.name);
     EXPECT_EQ(described.transactionState, "Ongoing");
     EXPECT_EQ(described.topics.at(0).topic, "__consumer_offsets");
-    finish(producer_, kCommit, kEndTxnV1);
+    completeTransaction(producer_, kCommit, kEndTxnV1);
   }
 }
 

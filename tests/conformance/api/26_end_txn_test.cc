@@ -46,9 +46,9 @@ TEST_F(EndTxn, WritesAMarkerInEveryVersion) {
   for (std::int16_t version = 0; version <= 5; ++version) {
     SCOPED_TRACE(version);
     EXPECT_EQ(addPartition(producer_), ErrorCode::None);
-    finish(producer_, version % 2 == 0, version);
+    completeTransaction(producer_, version % 2 == 0, version);
   }
-  EXPECT_EQ(log(), "COMMIT@0 ABORT@0 COMMIT@0 ABORT@0 COMMIT@0 ABORT@1");
+  EXPECT_EQ(batchTypesAndEpochs(), "COMMIT@0 ABORT@0 COMMIT@0 ABORT@0 COMMIT@0 ABORT@1");
   const auto header = batchesOf(fetch(fetchRequest(0))).at(0).header();
   EXPECT_TRUE(header.isTransactional());
   EXPECT_EQ(header.producerId, producer_.id);
@@ -57,11 +57,11 @@ TEST_F(EndTxn, WritesAMarkerInEveryVersion) {
 
 TEST_F(EndTxn, StoresEachState) {
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
-  finish(producer_, kAbort, kEndTxnV1);
-  EXPECT_EQ(write(producer_), ErrorCode::None);
-  finish(producer_, kCommit);
-  finish(producer_, kAbort);
-  EXPECT_EQ(init({producer_.name}).errorCode, ErrorCode::None);
+  completeTransaction(producer_, kAbort, kEndTxnV1);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
+  completeTransaction(producer_, kCommit);
+  completeTransaction(producer_, kAbort);
+  EXPECT_EQ(initProducerId({producer_.name}).errorCode, ErrorCode::None);
   EXPECT_THAT(
       storedStates(),
       ElementsAre("v1 status=0 epoch=0 client=0", "v1 status=1 epoch=0 client=0 topics=1 started",
@@ -93,14 +93,14 @@ TEST_F(EndTxn, ARetrySucceedsOnlyWithTheSameDecision) {
       SCOPED_TRACE(decision);
       const ProducerIdentity sent = producer_;
       EXPECT_EQ(addPartition(producer_), ErrorCode::None);
-      finish(producer_, decision, version);
+      completeTransaction(producer_, decision, version);
       const auto retried = endTxn(sent, decision, version);
       EXPECT_EQ(retried.errorCode, ErrorCode::None);
       EXPECT_EQ(retried.producerEpoch, version == kEndTxnV2 ? sent.epoch + 1 : -1);
       EXPECT_EQ(endTxn(sent, !decision, version).errorCode, ErrorCode::InvalidTxnState);
     }
   }
-  EXPECT_EQ(log(), "COMMIT@0 ABORT@0 COMMIT@1 ABORT@2");
+  EXPECT_EQ(batchTypesAndEpochs(), "COMMIT@0 ABORT@0 COMMIT@1 ABORT@2");
 }
 
 TEST_F(EndTxn, OnlyAV2AbortMayEndAnEmptyTransactionAndItBumpsTheEpoch) {
@@ -108,18 +108,18 @@ TEST_F(EndTxn, OnlyAV2AbortMayEndAnEmptyTransactionAndItBumpsTheEpoch) {
   EXPECT_EQ(endTxn(producer_, kAbort, kEndTxnV1).errorCode, ErrorCode::InvalidTxnState);
   for (const int epoch : {1, 2}) {
     EXPECT_EQ(endTxn(producer_, kCommit).errorCode, ErrorCode::InvalidTxnState);
-    finish(producer_, kAbort);
+    completeTransaction(producer_, kAbort);
     EXPECT_EQ(producer_.epoch, epoch);
   }
-  EXPECT_EQ(write(producer_), ErrorCode::None);
-  finish(producer_, kCommit);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
+  completeTransaction(producer_, kCommit);
   EXPECT_EQ(endTxn(producer_, kCommit).errorCode, ErrorCode::InvalidTxnState);
-  finish(producer_, kAbort);
+  completeTransaction(producer_, kAbort);
   EXPECT_EQ(producer_.epoch, 4);
 }
 
 TEST_F(EndTxn, AFencedInstanceIsNotMistakenForARetry) {
-  EXPECT_EQ(init({producer_.name}).producerEpoch, 1);
+  EXPECT_EQ(initProducerId({producer_.name}).producerEpoch, 1);
   EXPECT_EQ(endTxn(producer_, kAbort).errorCode, ErrorCode::ProducerFenced);
   EXPECT_EQ(endTxn(producer_, kCommit).errorCode, ErrorCode::ProducerFenced);
 }
@@ -131,15 +131,15 @@ TEST_F(EndTxn, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
   EXPECT_EQ(addPartition(v2, 5), ErrorCode::None);
   awaitState(v1, "CompleteAbort");
   awaitState(v2, "CompleteAbort");
-  EXPECT_EQ(log(), "ABORT@1 ABORT@1");
+  EXPECT_EQ(batchTypesAndEpochs(), "ABORT@1 ABORT@1");
 
-  EXPECT_EQ(write(v1, 0, kProduceV1), ErrorCode::InvalidProducerEpoch);
+  EXPECT_EQ(produceTransactional(v1, 0, kProduceV1), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(addPartition(v1), ErrorCode::ProducerFenced);
   EXPECT_EQ(endTxn(v1, kCommit, kEndTxnV1).errorCode, ErrorCode::ProducerFenced);
   EXPECT_EQ(endTxn(v1, kAbort, kEndTxnV1).errorCode, ErrorCode::ProducerFenced);
-  EXPECT_EQ(init(v1).producerEpoch, 1);
+  EXPECT_EQ(initProducerId(v1).producerEpoch, 1);
 
-  EXPECT_EQ(write(v2), ErrorCode::InvalidProducerEpoch);
+  EXPECT_EQ(produceTransactional(v2), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(endTxn(v2, kCommit).errorCode, ErrorCode::InvalidTxnState);
   EXPECT_EQ(endTxn(v2, kAbort).producerEpoch, 1);
   EXPECT_EQ(addPartition(v2.withEpoch(1), 5), ErrorCode::None);

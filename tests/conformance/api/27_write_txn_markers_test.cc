@@ -33,11 +33,11 @@ class WriteTxnMarkers : public Transactions {
 TEST_F(WriteTxnMarkers, EndsATransactionInEveryVersion) {
   for (std::int16_t version = 1; version <= 2; ++version) {
     SCOPED_TRACE(version);
-    EXPECT_EQ(write(producer_, version - 1), ErrorCode::None);
+    EXPECT_EQ(produceTransactional(producer_, version - 1), ErrorCode::None);
     EXPECT_EQ(mark({.commit = version == 1}, version), ErrorCode::None);
     EXPECT_EQ(lastStableOffset(), 2 * version);
   }
-  EXPECT_EQ(log(), "data@0 COMMIT@0 data@0 ABORT@0");
+  EXPECT_EQ(batchTypesAndEpochs(), "data@0 COMMIT@0 data@0 ABORT@0");
 }
 
 TEST_F(WriteTxnMarkers, HandlesUnknownPartitionsAndEmptyRequests) {
@@ -52,15 +52,15 @@ TEST_F(WriteTxnMarkers, FencesOlderCoordinatorsAndProducers) {
   EXPECT_EQ(mark({.epoch = 3, .coordinatorEpoch = -1}), ErrorCode::TransactionCoordinatorFenced);
   EXPECT_EQ(mark({.epoch = 2, .coordinatorEpoch = 4}), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(mark({.epoch = 3, .coordinatorEpoch = 5}), ErrorCode::None);
-  EXPECT_EQ(log(), "ABORT@3 ABORT@3");
+  EXPECT_EQ(batchTypesAndEpochs(), "ABORT@3 ABORT@3");
 }
 
 TEST_F(WriteTxnMarkers, AV2MarkerNeedsANewEpochUnlessNothingIsOpen) {
-  EXPECT_EQ(write(producer_), ErrorCode::None);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
   EXPECT_EQ(mark({.epoch = 0, .transactionVersion = 2}), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(mark({.epoch = 1, .transactionVersion = 2}), ErrorCode::None);
   EXPECT_EQ(mark({.epoch = 1, .transactionVersion = 2}), ErrorCode::None);
-  EXPECT_EQ(log(), "data@0 ABORT@1 ABORT@1");
+  EXPECT_EQ(batchTypesAndEpochs(), "data@0 ABORT@1 ABORT@1");
 }
 
 }  // namespace

@@ -20,14 +20,14 @@ class DeleteGroups : public Groups {
 TEST_F(DeleteGroups, DeletesAGroupWithoutMembersAndItsOffsets) {
   for (std::int16_t version = 0; version <= 3; ++version) {
     EXPECT_EQ(deleteGroup(group_, version), ErrorCode::GroupIdNotFound) << version;
-    EXPECT_EQ(commit("", -1), ErrorCode::None);
+    EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
     EXPECT_EQ(deleteGroup(group_, version), ErrorCode::None);
     EXPECT_EQ(describe(6).errorCode, ErrorCode::GroupIdNotFound);
   }
 }
 
 TEST_F(DeleteGroups, KeepsAGroupWithMembers) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   EXPECT_EQ(deleteGroup(group_), ErrorCode::NonEmptyGroup);
   EXPECT_EQ(leave(member), ErrorCode::None);
   EXPECT_EQ(deleteGroup(group_), ErrorCode::None);

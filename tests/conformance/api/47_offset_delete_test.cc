@@ -23,7 +23,7 @@ class OffsetDelete : public Groups {
 };
 
 TEST_F(OffsetDelete, RejectsTopicsThatAMemberSubscribesTo) {
-  const std::string member = stableMember();
+  const std::string member = joinAndSync();
   EXPECT_EQ(commit(member, 1), ErrorCode::None);
   EXPECT_EQ(outcome(deleteOffset(group_, topic_)), ErrorCode::GroupSubscribedToTopic);
   EXPECT_EQ(outcome(deleteOffset(group_, "__consumer_offsets")), ErrorCode::None);
@@ -46,7 +46,7 @@ TEST_F(OffsetDelete, RejectsGroupsAndTopicsThatDoNotExist) {
   EXPECT_EQ(deleteOffset(group_, topic_).errorCode, ErrorCode::GroupIdNotFound);
   EXPECT_EQ(deleteOffset(group_, "no-such-topic").errorCode, ErrorCode::GroupIdNotFound);
   EXPECT_EQ(deleteOffset("", topic_).errorCode, ErrorCode::InvalidGroupId);
-  EXPECT_EQ(commit("", -1), ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   EXPECT_EQ(outcome(deleteOffset(group_, "no-such-topic")), ErrorCode::UnknownTopicOrPartition);
   EXPECT_EQ(outcome(deleteOffset(group_, topic_, 9)), ErrorCode::UnknownTopicOrPartition);
 }

@@ -11,8 +11,8 @@ TEST_F(DescribeProducers, FollowsAProducerThroughATransaction) {
   append();
   EXPECT_EQ(describeProducers(topic_).activeProducers.size(), 0U);
   const std::int64_t start = nowMillis();
-  EXPECT_EQ(write(producer_, 0), ErrorCode::None);
-  EXPECT_EQ(write(producer_, 1), ErrorCode::None);
+  EXPECT_EQ(produceTransactional(producer_, 0), ErrorCode::None);
+  EXPECT_EQ(produceTransactional(producer_, 1), ErrorCode::None);
   const auto open = describeProducers(topic_).activeProducers.at(0);
   EXPECT_EQ(open.producerId, producer_.id);
   EXPECT_EQ(open.producerEpoch, 0);
@@ -20,7 +20,7 @@ TEST_F(DescribeProducers, FollowsAProducerThroughATransaction) {
   EXPECT_GE(open.lastTimestamp, start);
   EXPECT_EQ(open.coordinatorEpoch, -1);
   EXPECT_EQ(open.currentTxnStartOffset, 1);
-  finish(producer_, kCommit);
+  completeTransaction(producer_, kCommit);
   const auto ended = describeProducers(topic_).activeProducers.at(0);
   EXPECT_EQ(ended.producerEpoch, 1);
   EXPECT_EQ(ended.lastSequence, -1);

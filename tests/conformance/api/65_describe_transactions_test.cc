@@ -15,12 +15,12 @@ TEST_F(DescribeTransactions, FollowsATransaction) {
   EXPECT_EQ(empty.transactionTimeoutMs, 60'000);
   EXPECT_EQ(empty.transactionStartTimeMs, -1);
   const std::int64_t start = nowMillis();
-  EXPECT_EQ(write(producer_), ErrorCode::None);
+  EXPECT_EQ(produceTransactional(producer_), ErrorCode::None);
   const auto open = describeTransaction(producer_.name);
   EXPECT_GE(open.transactionStartTimeMs, start - 1000);
   EXPECT_EQ(open.topics.at(0).topic, topic_);
   EXPECT_THAT(open.topics.at(0).partitions, ElementsAre(0));
-  finish(producer_, kCommit);
+  completeTransaction(producer_, kCommit);
   const auto ended = describeTransaction(producer_.name);
   EXPECT_EQ(ended.producerEpoch, 1);
   EXPECT_EQ(ended.transactionStartTimeMs, open.transactionStartTimeMs);

@@ -16,14 +16,14 @@ class ConsumerGroupDescribe : public ConsumerGroups {
 };
 
 TEST_F(ConsumerGroupDescribe, ReportsMembersWithBothAssignments) {
-  HeartbeatRequest first = beatOf("a");
+  HeartbeatRequest first = heartbeatRequest("a", kJoinEpoch);
   first.rackId = "r";
   first.serverAssignor = "range";
-  beat(first);
-  beat(beatOf("b"));
-  awaitAssigned(beatOf("a", 2, {0, 1}), 1);
+  consumerHeartbeat(first);
+  consumerHeartbeat(heartbeatRequest("b", kJoinEpoch));
+  awaitAssigned(heartbeatRequest("a", /*epoch=*/2, /*owned=*/{0, 1}), 1);
   for (std::int16_t version = 0; version <= 1; ++version) {
-    const auto group = describeConsumers(version);
+    const auto group = describeConsumerGroup(version);
     EXPECT_EQ(std::tuple(group.groupState, group.groupEpoch, group.assignmentEpoch, group.assignorName),
               std::tuple("Reconciling", 3, 3, "range"));
     EXPECT_EQ(group.authorizedOperations, 0b1101'0100'1000);
@@ -39,13 +39,13 @@ TEST_F(ConsumerGroupDescribe, ReportsMembersWithBothAssignments) {
 }
 
 TEST_F(ConsumerGroupDescribe, EachTypeOfGroupHasItsOwnApi) {
-  EXPECT_EQ(describeConsumers().errorMessage, "Group " + group_ + " not found.");
+  EXPECT_EQ(describeConsumerGroup().errorMessage, "Group " + group_ + " not found.");
   EXPECT_EQ(client_.call(protocol::ConsumerGroupDescribeRequest{{""}}, 1).groups.at(0).errorCode,
             ErrorCode::InvalidGroupId);
-  commit("", -1);
-  EXPECT_EQ(describeConsumers().errorCode, ErrorCode::GroupIdNotFound);
-  EXPECT_EQ(describeConsumers().errorMessage, "Group " + group_ + " is not a consumer group.");
-  beat(beatOf("a"));
+  commit("", kNoGeneration);
+  EXPECT_EQ(describeConsumerGroup().errorCode, ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(describeConsumerGroup().errorMessage, "Group " + group_ + " is not a consumer group.");
+  consumerHeartbeat(heartbeatRequest("a", kJoinEpoch));
   EXPECT_EQ(describe(6).errorMessage, "Group " + group_ + " is not a classic group.");
   EXPECT_EQ(describe(5).groupState, "Dead");
   EXPECT_EQ(listed({{"stable"}, {"Consumer"}}), "consumer consumer Stable");

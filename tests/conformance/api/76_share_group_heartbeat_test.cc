@@ -8,21 +8,21 @@ namespace {
 using ShareGroupHeartbeat = ShareGroups;
 
 TEST_F(ShareGroupHeartbeat, AssignsPartitionsAndChecksEpochs) {
-  EXPECT_EQ(beat("a", 1).errorCode, ErrorCode::GroupIdNotFound);
-  const std::int32_t epoch = joinShare("a");
-  EXPECT_EQ(beat("a", epoch + 9).errorCode, ErrorCode::FencedMemberEpoch);
-  EXPECT_EQ(beat("b", epoch).errorCode, ErrorCode::UnknownMemberId);
+  EXPECT_EQ(shareHeartbeat("alice", /*epoch=*/1).errorCode, ErrorCode::GroupIdNotFound);
+  const std::int32_t epoch = joinShareGroup("alice");
+  EXPECT_EQ(shareHeartbeat("alice", epoch + 9).errorCode, ErrorCode::FencedMemberEpoch);
+  EXPECT_EQ(shareHeartbeat("bob", epoch).errorCode, ErrorCode::UnknownMemberId);
 }
 
 TEST_F(ShareGroupHeartbeat, ARepeatedTopicCountsOnce) {
   const protocol::ShareGroupHeartbeatRequest request{
-      .groupId = group_, .memberId = "a", .subscribedTopicNames = std::vector<std::string>(20'001, "t")};
+      .groupId = group_, .memberId = "alice", .subscribedTopicNames = std::vector<std::string>(20'001, "t")};
   EXPECT_EQ(client_.call(request, 1).errorCode, ErrorCode::None);
 }
 
 TEST_F(ShareGroupHeartbeat, KeepsConsumersOutOfTheGroup) {
-  ASSERT_EQ(beat("a", 0).errorCode, ErrorCode::None);
-  EXPECT_EQ(commit("", -1), ErrorCode::GroupIdNotFound);
+  ASSERT_EQ(shareHeartbeat("alice", kJoinEpoch).errorCode, ErrorCode::None);
+  EXPECT_EQ(commit("", kNoGeneration), ErrorCode::GroupIdNotFound);
   EXPECT_EQ(join({}).errorCode, ErrorCode::InconsistentGroupProtocol);
 }
 

@@ -8,104 +8,106 @@ namespace {
 using ShareFetch = ShareGroups;
 
 TEST_F(ShareFetch, OnlyRecordLimitSplitsABatch) {
-  startWithTen();
-  appendBatch(10);
-  EXPECT_EQ(acquire(a_, 3, BatchOptimized), "0-9#1");
-  EXPECT_EQ(acquire(b_, 3, RecordLimit), "10-12#1");
+  createGroupWithTenRecords();
+  appendBatch(/*records=*/10);
+  EXPECT_THAT(acquire(alice_, /*maxRecords=*/3, BatchOptimized), ElementsAre(offsets(0, 9)));
+  EXPECT_THAT(acquire(bob_, /*maxRecords=*/3, RecordLimit), ElementsAre(offsets(10, 12)));
 }
 
 TEST_F(ShareFetch, RejectsAcknowledgementsInEpochZeroAndRenewalsWithLimits) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  auto request = nextIn<protocol::ShareFetchRequest>(b_, {{0, 9, {Accept}}});
-  EXPECT_EQ(b_.connection.call(request, 2).errorCode, ErrorCode::InvalidRequest);
-  request = nextIn<protocol::ShareFetchRequest>(a_, {{0, 9, {Renew}}});
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  auto request = nextRequest<protocol::ShareFetchRequest>(bob_, {{0, 9, {Accept}}});
+  EXPECT_EQ(bob_.connection.call(request, 2).errorCode, ErrorCode::InvalidRequest);
+  request = nextRequest<protocol::ShareFetchRequest>(alice_, {{0, 9, {Renew}}});
   request.isRenewAck = true;
-  EXPECT_EQ(a_.connection.call(request, 2).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(alice_.connection.call(request, 2).errorCode, ErrorCode::InvalidRequest);
 }
 
 TEST_F(ShareFetch, LocksOutlastTheMembershipAndAReopenedSession) {
-  startWithTen();
-  ASSERT_EQ(beat("a", 0).errorCode, ErrorCode::None);
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  ASSERT_EQ(beat("a", -1).errorCode, ErrorCode::None);
-  a_.epoch = 0;
-  EXPECT_TRUE(getsNothing(a_));
-  EXPECT_EQ(acknowledge(a_, {{0, 9, {Accept}}}), ErrorCode::None);
+  createGroupWithTenRecords();
+  ASSERT_EQ(shareHeartbeat("alice", kJoinEpoch).errorCode, ErrorCode::None);
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_EQ(shareHeartbeat("alice", kLeaveEpoch).errorCode, ErrorCode::None);
+  alice_.epoch = kOpenSessionEpoch;
+  EXPECT_TRUE(acquiresNothing(alice_));
+  EXPECT_EQ(acknowledge(alice_, {accept(0, 9)}), ErrorCode::None);
 }
 
 TEST_F(ShareFetch, TheEndOfASessionReleasesItsRecordsToAWaitingFetch) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  ASSERT_TRUE(getsNothing(b_));
-  sendFetch(b_, isKafka() ? 2'000 : 60'000);  // Kafka notices a release only at the fetch's deadline
-  a_ = {"a"};
-  EXPECT_EQ(receiveFetch(b_), "0-9#2");
-  b_.epoch = -1;
-  EXPECT_EQ(acknowledge(b_, {{0, 3, {Accept}}}), ErrorCode::None);
-  EXPECT_EQ(acquire(a_), "4-9#3");
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_TRUE(acquiresNothing(bob_));
+  sendFetch(bob_, /*waitMs=*/isKafka() ? 2'000 : 60'000);  // Kafka notices a release only at the fetch's deadline
+  dropConnection(alice_);
+  EXPECT_THAT(receiveFetch(bob_), ElementsAre(offsets(0, 9).onDelivery(2)));
+  bob_.epoch = kCloseSessionEpoch;
+  EXPECT_EQ(acknowledge(bob_, {accept(0, 3)}), ErrorCode::None);
+  EXPECT_THAT(acquire(alice_), ElementsAre(offsets(4, 9).onDelivery(3)));
 }
 
 TEST_F(ShareFetch, OldConnection) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  Session reconnected{"a"};
-  ASSERT_TRUE(getsNothing(reconnected));
-  a_ = {"a"};
-  EXPECT_TRUE(getsNothing(b_));
-  EXPECT_EQ(acknowledge(reconnected, {{0, 9, {Accept}}}), ErrorCode::None);
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  Session reconnected{"alice"};
+  ASSERT_TRUE(acquiresNothing(reconnected));
+  dropConnection(alice_);
+  EXPECT_TRUE(acquiresNothing(bob_));
+  EXPECT_EQ(acknowledge(reconnected, {accept(0, 9)}), ErrorCode::None);
 }
 
 TEST_F(ShareFetch, LateDeliveriesShrinkToOneRecord) {
-  startWithTen();
-  for (const std::string range :
-       {"0-9#1", "0-9#2", "0-9#3", "0-4#4", "0-0#5", "1-1#5", "2-2#5", "3-3#5", "4-4#5", "5-9#4"}) {
-    ASSERT_EQ(acquire(a_), range);
-    ASSERT_EQ(acknowledge(a_, {{range[0] - '0', range[2] - '0', {Release}}}), ErrorCode::None);
+  createGroupWithTenRecords();
+  for (const Delivered& range :
+       {offsets(0, 9), offsets(0, 9).onDelivery(2), offsets(0, 9).onDelivery(3), offsets(0, 4).onDelivery(4),
+        offsets(0, 0).onDelivery(5), offsets(1, 1).onDelivery(5), offsets(2, 2).onDelivery(5),
+        offsets(3, 3).onDelivery(5), offsets(4, 4).onDelivery(5), offsets(5, 9).onDelivery(4)}) {
+    ASSERT_THAT(acquire(alice_), ElementsAre(range));
+    ASSERT_EQ(acknowledge(alice_, {release(range.first, range.last)}), ErrorCode::None);
   }
 }
 
 TEST_F(ShareFetch, LatestSkipsTheRecordsBeforeTheFirstFetch) {
-  joinShare("a");
-  appendBatch(10);
-  std::string ranges;
+  joinShareGroup("alice");
+  appendBatch(/*records=*/10);
+  std::vector<Delivered> ranges;
   ASSERT_TRUE(eventually([&] {
     append();
-    sendFetch(a_, 50);
-    ranges = receiveFetch(a_);
+    sendFetch(alice_, /*waitMs=*/50);
+    ranges = receiveFetch(alice_);
     return !ranges.empty();
   }));
-  EXPECT_GT(std::stoi(ranges), 10);
+  EXPECT_GT(ranges.front().first, 10);
 }
 
 TEST_F(ShareFetch, SkipsDeletedRecords) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  appendBatch(10);
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  appendBatch(/*records=*/10);
   ASSERT_EQ(deleteBefore(13).errorCode, ErrorCode::None);
-  EXPECT_EQ(acquire(b_), isKafka() ? "10-19#1" : "13-19#1");  // see docs/deviations.md
+  EXPECT_THAT(acquire(bob_), ElementsAre(isKafka() ? offsets(10, 19) : offsets(13, 19)));  // see docs/deviations.md
 }
 
 TEST_F(ShareFetch, ByDurationSkipsOlderRecords) {
   configure("share.auto.offset.reset", "by_duration:PT1H");
   append(nowMillis() - 7'200'000);
   append();
-  joinShare("a");
-  EXPECT_EQ(acquire(a_), "1-1#1");
+  joinShareGroup("alice");
+  EXPECT_THAT(acquire(alice_), ElementsAre(offsets(1, 1)));
 }
 
 TEST_F(ShareFetch, ReadCommittedWaitsForOpenTransactionsAndSkipsAbortedOnes) {
   configure("share.isolation.level", "read_committed");
-  startWithTen();
-  ASSERT_EQ(write(producer_), ErrorCode::None);
+  createGroupWithTenRecords();
+  ASSERT_EQ(produceTransactional(producer_), ErrorCode::None);
   append();
-  EXPECT_EQ(acquire(a_), "0-9#1");
-  EXPECT_TRUE(getsNothing(a_));
-  finish(producer_, kAbort);
-  EXPECT_EQ(acquire(a_), "11-12#1");  // with the marker
-  ASSERT_EQ(write(producer_), ErrorCode::None);
-  finish(producer_, kCommit);
-  EXPECT_EQ(acquire(a_), "13-14#1");
+  EXPECT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  EXPECT_TRUE(acquiresNothing(alice_));
+  completeTransaction(producer_, kAbort);
+  EXPECT_THAT(acquire(alice_), ElementsAre(offsets(11, 12)));  // with the marker
+  ASSERT_EQ(produceTransactional(producer_), ErrorCode::None);
+  completeTransaction(producer_, kCommit);
+  EXPECT_THAT(acquire(alice_), ElementsAre(offsets(13, 14)));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 // ShareAcknowledge, key 79.
 
+#include <fmt/format.h>
+
 #include "conformance/api/share_groups.h"
 #include "support/fixtures/record_batches.h"
 
@@ -9,60 +11,60 @@ namespace {
 using ShareAcknowledge = ShareGroups;
 
 TEST_F(ShareAcknowledge, AWrongAcknowledgementChangesNothing) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_, 5, RecordLimit), "0-4#1");
-  ASSERT_EQ(acquire(b_), "5-9#1");
-  EXPECT_EQ(acknowledge(a_, {{0, 1, {Accept}}, {5, 5, {Accept}}}), ErrorCode::InvalidRecordState);
-  EXPECT_EQ(acknowledge(a_, {{3, 4, {Accept}}, {0, 1, {Accept}}}), ErrorCode::InvalidRequest);
-  Session unopened{"a"};
-  EXPECT_EQ(acknowledge(unopened, {{0, 4, {Accept}}}), ErrorCode::InvalidShareSessionEpoch);
-  EXPECT_EQ(acknowledge(a_, {{0, 4, {Release}}}), ErrorCode::None);
-  EXPECT_EQ(acquire(b_), "0-4#2");
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_, /*maxRecords=*/5, RecordLimit), ElementsAre(offsets(0, 4)));
+  ASSERT_THAT(acquire(bob_), ElementsAre(offsets(5, 9)));
+  EXPECT_EQ(acknowledge(alice_, {accept(0, 1), accept(5, 5)}), ErrorCode::InvalidRecordState);
+  EXPECT_EQ(acknowledge(alice_, {accept(3, 4), accept(0, 1)}), ErrorCode::InvalidRequest);
+  Session unopened{"alice"};
+  EXPECT_EQ(acknowledge(unopened, {accept(0, 4)}), ErrorCode::InvalidShareSessionEpoch);
+  EXPECT_EQ(acknowledge(alice_, {release(0, 4)}), ErrorCode::None);
+  EXPECT_THAT(acquire(bob_), ElementsAre(offsets(0, 4).onDelivery(2)));
 }
 
 TEST_F(ShareAcknowledge, ASecondAcceptSucceedsOnlyBelowTheStartOffset) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  ASSERT_EQ(acknowledge(a_, {{0, 1, {Accept}}, {5, 5, {Accept}}}), ErrorCode::None);
-  EXPECT_EQ(acknowledge(a_, {{0, 1, {Accept}}}), ErrorCode::None);
-  EXPECT_EQ(acknowledge(a_, {{5, 5, {Accept}}}), ErrorCode::InvalidRecordState);
-  EXPECT_EQ(progress().lag, 7);
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_EQ(acknowledge(alice_, {accept(0, 1), accept(5, 5)}), ErrorCode::None);
+  EXPECT_EQ(acknowledge(alice_, {accept(0, 1)}), ErrorCode::None);
+  EXPECT_EQ(acknowledge(alice_, {accept(5, 5)}), ErrorCode::InvalidRecordState);
+  EXPECT_EQ(describeShareOffsets().lag, 7);
 }
 
 TEST_F(ShareAcknowledge, APartitionMayBeNamedSeveralTimes) {
   using Request = protocol::ShareAcknowledgeRequest;
   const auto send = [this](const std::vector<Request::AcknowledgementBatch>& entries) {
-    auto request = nextIn<Request>(a_);
+    auto request = nextRequest<Request>(alice_);
     request.isRenewAck = true;
     for (const auto& batch : entries)
       request.topics[0].partitions.push_back({.partitionIndex = 0, .acknowledgementBatches = {batch}});
-    return a_.connection.call(request, 2).responses.at(0).partitions.at(0).errorCode;
+    return alice_.connection.call(request, 2).responses.at(0).partitions.at(0).errorCode;
   };
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  EXPECT_EQ(send({{6, 7, {Accept}}, {0, 9, {Renew}}, {2, 3, {Accept, Reject}}, {6, 7, {Accept}}}), ErrorCode::None);
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  EXPECT_EQ(send({accept(6, 7), renew(0, 9), {2, 3, {Accept, Reject}}, accept(6, 7)}), ErrorCode::None);
   // Kafka applies only the last entry: see docs/deviations.md.
-  EXPECT_EQ(progress().lag, isKafka() ? 8 : 6);
-  EXPECT_EQ(send({{0, 1, {Accept}}, {1, 1, {Release}}}), isKafka() ? ErrorCode::None : ErrorCode::InvalidRecordState);
-  EXPECT_EQ(send({{0, 0, {Accept}}}), ErrorCode::None);
+  EXPECT_EQ(describeShareOffsets().lag, isKafka() ? 8 : 6);
+  EXPECT_EQ(send({accept(0, 1), release(1, 1)}), isKafka() ? ErrorCode::None : ErrorCode::InvalidRecordState);
+  EXPECT_EQ(send({accept(0, 0)}), ErrorCode::None);
 }
 
 TEST_F(ShareAcknowledge, OneEntryMayNameARenewedRecordAgain) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  EXPECT_EQ(acknowledge(a_, {{3, 3, {Renew}}, {3, 3, {Renew}}, {3, 3, {Accept}}}), ErrorCode::None);
-  EXPECT_EQ(progress().lag, 9);
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  EXPECT_EQ(acknowledge(alice_, {renew(3, 3), renew(3, 3), accept(3, 3)}), ErrorCode::None);
+  EXPECT_EQ(describeShareOffsets().lag, 9);
 }
 
 TEST_F(ShareAcknowledge, ARenewedLockExpiresAfterItsNewDuration) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
   // A renewal takes the current duration. A shorter one shows its effect without a race.
   configure("share.record.lock.duration.ms", "1000");
-  ASSERT_EQ(acknowledge(a_, {{3, 3, {Renew}}}), ErrorCode::None);
-  EXPECT_EQ(acquire(b_), "3-3#2");
-  EXPECT_EQ(acknowledge(a_, {{3, 3, {Accept}}}), ErrorCode::InvalidRecordState);
-  EXPECT_EQ(acknowledge(a_, {{4, 9, {Accept}}}), ErrorCode::None);
+  ASSERT_EQ(acknowledge(alice_, {renew(3, 3)}), ErrorCode::None);
+  EXPECT_THAT(acquire(bob_), ElementsAre(offsets(3, 3).onDelivery(2)));
+  EXPECT_EQ(acknowledge(alice_, {accept(3, 3)}), ErrorCode::InvalidRecordState);
+  EXPECT_EQ(acknowledge(alice_, {accept(4, 9)}), ErrorCode::None);
 }
 
 class DeadLetters : public ShareGroups {
@@ -71,7 +73,7 @@ class DeadLetters : public ShareGroups {
     createTopic(client_, letters_, 1);
     configure(kTopicResource, letters_, "errors.deadletterqueue.group.enable", "true");
     configure("errors.deadletterqueue.topic.name", letters_);
-    startWithTen();
+    createGroupWithTenRecords();
   }
   ~DeadLetters() override { deleteTopic(client_, letters_); }
 
@@ -99,27 +101,27 @@ class DeadLetters : public ShareGroups {
 };
 
 TEST_F(DeadLetters, HaveOnlyHeadersByDefault) {
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  ASSERT_EQ(acknowledge(a_, {{1, 3, {Gap, Accept, Reject}}}), ErrorCode::None);
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_EQ(acknowledge(alice_, {{1, 3, {Gap, Accept, Reject}}}), ErrorCode::None);
   EXPECT_EQ(firstLetter(), "~=~" + headers(1, "Offset rejected by client."));
-  EXPECT_TRUE(eventually([&] { return progress().lag == 7; }));
+  EXPECT_TRUE(eventually([&] { return describeShareOffsets().lag == 7; }));
 }
 
 TEST_F(DeadLetters, CanCopyARecordThatReachedTheDeliveryLimit) {
   configure("errors.deadletterqueue.copy.record.enable", "true");
   configure("share.delivery.count.limit", "2");
-  for (const char* ranges : {"0-9#1", "3-3#2"}) {
-    ASSERT_EQ(acquire(a_), ranges);
-    ASSERT_EQ(acknowledge(a_, {{3, 3, {Release}}}), ErrorCode::None);
+  for (const Delivered& range : {offsets(0, 9), offsets(3, 3).onDelivery(2)}) {
+    ASSERT_THAT(acquire(alice_), ElementsAre(range));
+    ASSERT_EQ(acknowledge(alice_, {release(3, 3)}), ErrorCode::None);
   }
   EXPECT_EQ(firstLetter(), "key=value" + headers(2, "Offset delivery count exceeded the threshold."));
 }
 
 TEST_F(DeadLetters, AreDroppedIfTheTopicDoesNotAllowThem) {
   configure(kTopicResource, letters_, "errors.deadletterqueue.group.enable", "false");
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  ASSERT_EQ(acknowledge(a_, {{0, 9, {Reject}}}), ErrorCode::None);
-  EXPECT_TRUE(eventually([&] { return progress().lag == 0; }));
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_EQ(acknowledge(alice_, {reject(0, 9)}), ErrorCode::None);
+  EXPECT_TRUE(eventually([&] { return describeShareOffsets().lag == 0; }));
   EXPECT_EQ(fetchLetters().highWatermark, 0);
 }
 

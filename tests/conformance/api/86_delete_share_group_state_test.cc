@@ -10,7 +10,8 @@ namespace {
 using DeleteShareGroupState = ShareStates;
 
 TEST_F(DeleteShareGroupState, CanBeRepeatedAndLeavesNothingToWriteTo) {
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(callFor<protocol::DeleteShareGroupStateRequest>({}).errorCode, ErrorCode::None);
+  for (int i = 0; i < 2; ++i)
+    EXPECT_EQ(callForPartition<protocol::DeleteShareGroupStateRequest>({}).errorCode, ErrorCode::None);
   EXPECT_EQ(writeState({.stateEpoch = 50}), ErrorCode::InvalidRequest);
 }
 

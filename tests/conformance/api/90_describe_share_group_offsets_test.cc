@@ -8,15 +8,15 @@ namespace {
 using DescribeShareGroupOffsets = ShareGroups;
 
 TEST_F(DescribeShareGroupOffsets, DescribesAStartPastTheEndAndAMissingPartition) {
-  startWithTen();
-  ASSERT_EQ(setStart(15), ErrorCode::None);
-  EXPECT_EQ(progress().lag, isKafka() ? -5 : 0);  // see docs/deviations.md
+  createGroupWithTenRecords();
+  ASSERT_EQ(alterStartOffset(15), ErrorCode::None);
+  EXPECT_EQ(describeShareOffsets().lag, isKafka() ? -5 : 0);  // see docs/deviations.md
   if (isKafka()) return;
-  EXPECT_EQ(progress(9).startOffset, -1);
+  EXPECT_EQ(describeShareOffsets(9).startOffset, -1);
 }
 
 TEST_F(DescribeShareGroupOffsets, ListsARepeatedPartitionOnce) {
-  startWithTen();
+  createGroupWithTenRecords();
   protocol::DescribeShareGroupOffsetsRequest request{.groups = {{.groupId = group_}}};
   request.groups[0].topics = {{topic_, {0, 0}}, {topic_, {0}}};
   const auto topics = client_.call(request, 1).groups.at(0).topics;

@@ -8,19 +8,19 @@ namespace {
 using AlterShareGroupOffsets = ShareGroups;
 
 TEST_F(AlterShareGroupOffsets, NeedsAnEmptyGroup) {
-  startWithTen();
-  joinShare("a");
-  EXPECT_EQ(setStart(4), ErrorCode::NonEmptyGroup);
-  EXPECT_EQ(progress().startOffset, 0);
+  createGroupWithTenRecords();
+  joinShareGroup("alice");
+  EXPECT_EQ(alterStartOffset(4), ErrorCode::NonEmptyGroup);
+  EXPECT_EQ(describeShareOffsets().startOffset, 0);
 }
 
 TEST_F(AlterShareGroupOffsets, AResetDeliversAcceptedRecordsAgain) {
-  startWithTen();
-  ASSERT_EQ(acquire(a_), "0-9#1");
-  ASSERT_EQ(acknowledge(a_, {{0, 9, {Accept}}}), ErrorCode::None);
-  a_ = {"a"};
-  ASSERT_EQ(setStart(4), ErrorCode::None);
-  EXPECT_EQ(acquire(b_), "4-9#1");
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_EQ(acknowledge(alice_, {accept(0, 9)}), ErrorCode::None);
+  dropConnection(alice_);
+  ASSERT_EQ(alterStartOffset(4), ErrorCode::None);
+  EXPECT_THAT(acquire(bob_), ElementsAre(offsets(4, 9)));
 }
 
 }  // namespace

@@ -10,12 +10,12 @@ namespace {
 using DeleteShareGroupOffsets = ShareGroups;
 
 TEST_F(DeleteShareGroupOffsets, RemovesTheStateOfAnEmptyGroup) {
-  startWithTen();
+  createGroupWithTenRecords();
   const protocol::DeleteShareGroupOffsetsRequest request{group_, {{topic_}}};
   EXPECT_EQ(client_.call(request, 0).responses.at(0).errorCode, ErrorCode::None);
-  EXPECT_EQ(progress().startOffset, -1);
+  EXPECT_EQ(describeShareOffsets().startOffset, -1);
   EXPECT_EQ(client_.call(request, 0).responses.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
-  ASSERT_EQ(beat("a", 0).errorCode, ErrorCode::None);
+  ASSERT_EQ(shareHeartbeat("alice", kJoinEpoch).errorCode, ErrorCode::None);
   EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::NonEmptyGroup);
 }
 

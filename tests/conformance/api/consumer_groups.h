@@ -13,18 +13,18 @@ class ConsumerGroups : public Groups {
   using HeartbeatResponse = protocol::ConsumerGroupHeartbeatResponse;
 
   /// Returns a heartbeat with every field, which owns `owned` of the test's topic.
-  HeartbeatRequest beatOf(const std::string& member, std::int32_t epoch = 0,
-                          const std::vector<std::int32_t>& owned = {}) const {
+  HeartbeatRequest heartbeatRequest(const std::string& member, std::int32_t epoch,
+                                    const std::vector<std::int32_t>& owned = {}) const {
     HeartbeatRequest request{.groupId = group_, .memberId = member, .memberEpoch = epoch, .rebalanceTimeoutMs = 30'000};
     request.subscribedTopicNames = {topic_};
     request.topicPartitions.emplace();
     if (!owned.empty()) request.topicPartitions->push_back({topicId_, owned});
     return request;
   }
-  HeartbeatResponse beat(const HeartbeatRequest& request, std::int16_t version = 1) {
+  HeartbeatResponse consumerHeartbeat(const HeartbeatRequest& request, std::int16_t version = 1) {
     return client_.call(request, version);
   }
-  static std::vector<std::int32_t> assignedIn(const HeartbeatResponse& response) {
+  static std::vector<std::int32_t> assignedPartitions(const HeartbeatResponse& response) {
     std::vector<std::int32_t> partitions;
     if (response.assignment)
       for (const auto& topic : response.assignment->topicPartitions) partitions = topic.partitions;
@@ -35,14 +35,14 @@ class ConsumerGroups : public Groups {
   HeartbeatResponse awaitAssigned(HeartbeatRequest request, std::size_t count) {
     HeartbeatResponse response;
     EXPECT_TRUE(eventually([&] {
-      response = beat(request);
+      response = consumerHeartbeat(request);
       request.memberEpoch = response.memberEpoch;
-      return response.errorCode != ErrorCode::None || assignedIn(response).size() == count;
+      return response.errorCode != ErrorCode::None || assignedPartitions(response).size() == count;
     }));
     EXPECT_EQ(response.errorCode, ErrorCode::None);
     return response;
   }
-  protocol::ConsumerGroupDescribeResponse::DescribedGroup describeConsumers(std::int16_t version = 1) {
+  protocol::ConsumerGroupDescribeResponse::DescribedGroup describeConsumerGroup(std::int16_t version = 1) {
     return client_.call(protocol::ConsumerGroupDescribeRequest{{group_}, true}, version).groups.at(0);
   }
 };

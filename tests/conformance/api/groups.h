@@ -22,6 +22,14 @@
 
 namespace klamm::conformance {
 
+/// The generation in an offset commit from a client that is not a member of the group.
+inline constexpr std::int32_t kNoGeneration = -1;
+
+// Member epochs with a special meaning in ConsumerGroupHeartbeat and ShareGroupHeartbeat.
+inline constexpr std::int32_t kJoinEpoch = 0;
+inline constexpr std::int32_t kLeaveEpoch = -1;
+inline constexpr std::int32_t kStaticLeaveEpoch = -2;
+
 /// Returns a ConsumerProtocolSubscription of version 0.
 inline Buffer subscription(const std::vector<std::string>& topics) {
   std::vector<std::byte> bytes;
@@ -77,7 +85,7 @@ class Groups : public Topics {
   }
   protocol::JoinGroupResponse join(const JoinOptions& how) { return client_.call(joinRequest(how), how.version); }
   /// Joins, and retries with the assigned member id if one is required.
-  protocol::JoinGroupResponse joinFully(JoinOptions how) {
+  protocol::JoinGroupResponse joinRetryingWithMemberId(JoinOptions how) {
     auto response = join(how);
     if (response.errorCode != ErrorCode::MemberIdRequired) return response;
     how.memberId = response.memberId;
@@ -145,8 +153,8 @@ class Groups : public Topics {
     return commit(commitRequest(member, generation), version);
   }
   /// Creates a Stable group with one member, in generation 1.
-  std::string stableMember() {
-    const auto joined = joinFully({});
+  std::string joinAndSync() {
+    const auto joined = joinRetryingWithMemberId({});
     EXPECT_EQ(joined.errorCode, ErrorCode::None);
     EXPECT_EQ(sync(joined.memberId, joined.generationId).errorCode, ErrorCode::None);
     return joined.memberId;

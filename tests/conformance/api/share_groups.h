@@ -1,7 +1,8 @@
 #pragma once
 // Fixture for the tests of share groups (KIP-932).
 
-#include <fmt/format.h>
+#include <string>
+#include <vector>
 
 #include "conformance/api/transactions.h"
 #include "protocol/44_incremental_alter_configs.h"
@@ -10,8 +11,15 @@
 #include "protocol/79_share_acknowledge.h"
 #include "protocol/90_describe_share_group_offsets.h"
 #include "protocol/91_alter_share_group_offsets.h"
+#include "support/fixtures/delivered.h"
 
 namespace klamm::conformance {
+
+using test::Delivered;
+using test::offsets;
+
+inline constexpr std::int32_t kOpenSessionEpoch = 0;
+inline constexpr std::int32_t kCloseSessionEpoch = -1;
 
 /// All fetches and acknowledgements are for partition 0.
 class ShareGroups : public Transactions {
@@ -20,9 +28,18 @@ class ShareGroups : public Transactions {
   enum Mode : std::int8_t { BatchOptimized, RecordLimit };
   struct Session {
     std::string member = {};
-    std::int32_t epoch = 0;
+    std::int32_t epoch = kOpenSessionEpoch;
     RawClient connection = {};
   };
+  using Acknowledgement = protocol::ShareAcknowledgeRequest::AcknowledgementBatch;
+
+  static Acknowledgement accept(std::int64_t first, std::int64_t last) { return {first, last, {Accept}}; }
+  static Acknowledgement release(std::int64_t first, std::int64_t last) { return {first, last, {Release}}; }
+  static Acknowledgement reject(std::int64_t first, std::int64_t last) { return {first, last, {Reject}}; }
+  static Acknowledgement renew(std::int64_t first, std::int64_t last) { return {first, last, {Renew}}; }
+
+  /// Closes the connection. The member's next request opens a new session on a new connection.
+  static void dropConnection(Session& session) { session = Session{.member = session.member}; }
 
   void configure(const std::string& key, const std::string& value) { configure(kGroupResource, group_, key, value); }
   void configure(std::int8_t type, const std::string& name, const std::string& key, const std::string& value) {
@@ -39,7 +56,7 @@ class ShareGroups : public Transactions {
     EXPECT_EQ(produce(produceRequest(builder.close({}).value())).errorCode, ErrorCode::None);
   }
 
-  protocol::ShareGroupHeartbeatResponse beat(const std::string& member, std::int32_t epoch) {
+  protocol::ShareGroupHeartbeatResponse shareHeartbeat(const std::string& member, std::int32_t epoch) {
     return client_.call(protocol::ShareGroupHeartbeatRequest{.groupId = group_,
                                                              .memberId = member,
                                                              .memberEpoch = epoch,
@@ -48,25 +65,25 @@ class ShareGroups : public Transactions {
                         1);
   }
   /// Joins, and waits for an assignment. Returns the member epoch.
-  std::int32_t joinShare(const std::string& member) {
+  std::int32_t joinShareGroup(const std::string& member) {
     protocol::ShareGroupHeartbeatResponse response;
     EXPECT_TRUE(eventually([&] {
-      response = beat(member, response.memberEpoch);
+      response = shareHeartbeat(member, response.memberEpoch);
       return response.assignment && !response.assignment->topicPartitions.empty();
     }));
     return response.memberEpoch;
   }
-  ErrorCode setStart(std::int64_t offset) {
+  ErrorCode alterStartOffset(std::int64_t offset) {
     const auto response = client_.call(protocol::AlterShareGroupOffsetsRequest{group_, {{topic_, {{0, offset}}}}}, 0);
     return response.errorCode != ErrorCode::None ? response.errorCode
                                                  : response.responses.at(0).partitions.at(0).errorCode;
   }
   /// Creates the group without members, at the start of a batch with offsets 0 to 9.
-  void startWithTen() {
-    appendBatch(10);
-    EXPECT_TRUE(eventually([&] { return setStart(0) == ErrorCode::None; }));
+  void createGroupWithTenRecords() {
+    appendBatch(/*records=*/10);
+    EXPECT_TRUE(eventually([&] { return alterStartOffset(0) == ErrorCode::None; }));
   }
-  auto progress(std::int32_t partition = 0) {
+  auto describeShareOffsets(std::int32_t partition = 0) {
     protocol::DescribeShareGroupOffsetsRequest request{{{group_}}};
     request.groups[0].topics.emplace().push_back({topic_, {partition}});
     return client_.call(request, 1).groups.at(0).topics.at(0).partitions.at(0);
@@ -74,57 +91,55 @@ class ShareGroups : public Transactions {
 
   /// Returns the session's next request.
   template <class Request>
-  Request nextIn(Session& session, const std::vector<typename Request::AcknowledgementBatch>& ranges = {}) const {
+  Request nextRequest(Session& session, const std::vector<typename Request::AcknowledgementBatch>& ranges = {}) const {
     return {.groupId = group_,
             .memberId = session.member,
             .shareSessionEpoch = session.epoch++,
             .topics = {{topicId_, {{.partitionIndex = 0, .acknowledgementBatches = ranges}}}}};
   }
-  void sendFetch(Session& session, std::int32_t waitMs, std::int32_t records = 500, Mode mode = BatchOptimized) {
-    auto request = nextIn<protocol::ShareFetchRequest>(session);
+  void sendFetch(Session& session, std::int32_t waitMs, std::int32_t maxRecords = 500, Mode mode = BatchOptimized) {
+    auto request = nextRequest<protocol::ShareFetchRequest>(session);
     request.maxWaitMs = waitMs;
     request.minBytes = 1;
-    request.maxRecords = records;
-    request.batchSize = records;
+    request.maxRecords = maxRecords;
+    request.batchSize = maxRecords;
     request.shareAcquireMode = mode;
     session.connection.send(request, 2);
   }
-  /// Returns the acquired ranges with their delivery counts: "0-2#1 5-5#2".
-  static std::string receiveFetch(Session& session) {
+  /// Returns the acquired ranges with their delivery counts.
+  static std::vector<Delivered> receiveFetch(Session& session) {
     const auto response = session.connection.receive<protocol::ShareFetchRequest>(2);
     EXPECT_EQ(response.errorCode, ErrorCode::None);
-    std::string text;
+    std::vector<Delivered> ranges;
     for (const auto& topic : response.responses)
       for (const auto& range : topic.partitions.at(0).acquiredRecords)
-        text += fmt::format("{}{}-{}#{}", text.empty() ? "" : " ", range.firstOffset, range.lastOffset,
-                            range.deliveryCount);
-    return text;
+        ranges.push_back({.first = range.firstOffset, .last = range.lastOffset, .count = range.deliveryCount});
+    return ranges;
   }
   /// Fetches until records arrive.
-  std::string acquire(Session& session, std::int32_t records = 500, Mode mode = BatchOptimized) {
-    std::string ranges;
+  std::vector<Delivered> acquire(Session& session, std::int32_t maxRecords = 500, Mode mode = BatchOptimized) {
+    std::vector<Delivered> ranges;
     EXPECT_TRUE(eventually([&] {
-      sendFetch(session, 500, records, mode);
+      sendFetch(session, /*waitMs=*/500, maxRecords, mode);
       ranges = receiveFetch(session);
       return !ranges.empty();
     }));
     return ranges;
   }
-  bool getsNothing(Session& session) {
-    sendFetch(session, 50);
+  bool acquiresNothing(Session& session) {
+    sendFetch(session, /*waitMs=*/50);
     return receiveFetch(session).empty();
   }
-  ErrorCode acknowledge(Session& session,
-                        const std::vector<protocol::ShareAcknowledgeRequest::AcknowledgementBatch>& ranges) {
-    auto request = nextIn<protocol::ShareAcknowledgeRequest>(session, ranges);
+  ErrorCode acknowledge(Session& session, const std::vector<Acknowledgement>& ranges) {
+    auto request = nextRequest<protocol::ShareAcknowledgeRequest>(session, ranges);
     request.isRenewAck = ranges.at(0).acknowledgeTypes.at(0) == Renew;
     const auto response = session.connection.call(request, 2);
     return response.errorCode != ErrorCode::None ? response.errorCode
                                                  : response.responses.at(0).partitions.at(0).errorCode;
   }
 
-  Session a_{"a"};
-  Session b_{"b"};
+  Session alice_{"alice"};
+  Session bob_{"bob"};
 };
 
 }  // namespace klamm::conformance

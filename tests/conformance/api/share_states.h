@@ -12,22 +12,22 @@ namespace klamm::conformance {
 class ShareStates : public ShareGroups {
  protected:
   ShareStates() {
-    startWithTen();
+    createGroupWithTenRecords();
     EXPECT_EQ(initialize(50, 3), ErrorCode::None);
   }
 
   template <class Request>
-  auto callFor(const typename Request::PartitionData& data, std::int16_t version = 0) {
+  auto callForPartition(const typename Request::PartitionData& data, std::int16_t version = 0) {
     return client_.call(Request{group_, {{topicId_, {data}}}}, version).results.at(0).partitions.at(0);
   }
   ErrorCode initialize(std::int32_t stateEpoch, std::int64_t startOffset) {
-    return callFor<protocol::InitializeShareGroupStateRequest>({0, stateEpoch, startOffset}).errorCode;
+    return callForPartition<protocol::InitializeShareGroupStateRequest>({0, stateEpoch, startOffset}).errorCode;
   }
   auto readState(std::int32_t leaderEpoch = 0) {
-    return callFor<protocol::ReadShareGroupStateRequest>({0, leaderEpoch});
+    return callForPartition<protocol::ReadShareGroupStateRequest>({0, leaderEpoch});
   }
   ErrorCode writeState(const protocol::WriteShareGroupStateRequest::PartitionData& data) {
-    return callFor<protocol::WriteShareGroupStateRequest>(data, 1).errorCode;
+    return callForPartition<protocol::WriteShareGroupStateRequest>(data, 1).errorCode;
   }
 };
 

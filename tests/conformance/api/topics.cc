@@ -23,7 +23,7 @@ std::vector<record::RecordBatchView> batchesOf(const protocol::FetchResponse::Pa
 Topics::Topics() {
   // Apache Kafka lists a topic in its metadata before it has opened the partitions.
   for (const std::int32_t partition : {0, 1}) {
-    auto request = listRequest(-1);
+    auto request = listOffsetsRequest(protocol::kLatestTimestamp);
     request.topics[0].partitions[0].partitionIndex = partition;
     EXPECT_TRUE(eventually([&] { return listOffset(request).errorCode == ErrorCode::None; }));
   }
@@ -64,7 +64,7 @@ Topics::FetchResult Topics::fetch(const protocol::FetchRequest& request, std::in
   return client_.call(request, version).responses.at(0).partitions.at(0);
 }
 
-protocol::ListOffsetsRequest Topics::listRequest(std::int64_t timestamp, std::int8_t isolation) const {
+protocol::ListOffsetsRequest Topics::listOffsetsRequest(std::int64_t timestamp, std::int8_t isolation) const {
   protocol::ListOffsetsRequest request;
   request.replicaId = -1;
   request.isolationLevel = isolation;

@@ -12,6 +12,7 @@
 #include "protocol/03_metadata.h"
 #include "protocol/21_delete_records.h"
 #include "protocol/32_describe_configs.h"
+#include "protocol/special_timestamps.h"
 #include "record/batch.h"
 #include "record/batch_builder.h"
 
@@ -43,7 +44,8 @@ class Topics : public ::testing::Test {
   void append(std::int64_t timestamp = nowMillis());
   protocol::FetchRequest fetchRequest(std::int64_t offset, std::int8_t isolation = kReadUncommitted) const;
   FetchResult fetch(const protocol::FetchRequest& request, std::int16_t version = 12);
-  protocol::ListOffsetsRequest listRequest(std::int64_t timestamp, std::int8_t isolation = kReadUncommitted) const;
+  protocol::ListOffsetsRequest listOffsetsRequest(std::int64_t timestamp,
+                                                  std::int8_t isolation = kReadUncommitted) const;
   ListOffsetsResult listOffset(const protocol::ListOffsetsRequest& request, std::int16_t version = 9);
   protocol::DeleteRecordsResponse::DeleteRecordsPartitionResult deleteBefore(std::int64_t offset,
                                                                              std::int16_t version = 2);

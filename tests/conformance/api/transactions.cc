@@ -14,7 +14,7 @@ ProducerIdentity Transactions::newProducer(std::int32_t timeoutMs) {
   EXPECT_TRUE(eventually([&] { return client_.call(find, 3).errorCode == ErrorCode::None; }));
   protocol::InitProducerIdResponse response;
   EXPECT_TRUE(eventually([&] {
-    response = init({name}, 5, timeoutMs);
+    response = initProducerId({name}, 5, timeoutMs);
     return !Error(response.errorCode).retriable();
   }));
   EXPECT_EQ(response.errorCode, ErrorCode::None);
@@ -24,8 +24,8 @@ ProducerIdentity Transactions::newProducer(std::int32_t timeoutMs) {
   return {name, response.producerId, response.producerEpoch};
 }
 
-protocol::InitProducerIdResponse Transactions::init(const ProducerIdentity& producer, std::int16_t version,
-                                                    std::int32_t timeoutMs) {
+protocol::InitProducerIdResponse Transactions::initProducerId(const ProducerIdentity& producer, std::int16_t version,
+                                                              std::int32_t timeoutMs) {
   protocol::InitProducerIdRequest request;
   request.transactionalId = producer.name;
   request.transactionTimeoutMs = timeoutMs;
@@ -77,15 +77,17 @@ ErrorCode Transactions::addOffsets(const ProducerIdentity& producer, std::int16_
   return client_.call(request, version).errorCode;
 }
 
-protocol::ProduceRequest Transactions::writeRequest(const ProducerIdentity& producer, std::int32_t sequence) const {
+protocol::ProduceRequest Transactions::transactionalProduceRequest(const ProducerIdentity& producer,
+                                                                   std::int32_t sequence) const {
   auto request = produceRequest(batch(
       {.producerId = producer.id, .producerEpoch = producer.epoch, .baseSequence = sequence, .transactional = true}));
   request.transactionalId = producer.name;
   return request;
 }
 
-ErrorCode Transactions::write(const ProducerIdentity& producer, std::int32_t sequence, std::int16_t version) {
-  return produce(writeRequest(producer, sequence), version).errorCode;
+ErrorCode Transactions::produceTransactional(const ProducerIdentity& producer, std::int32_t sequence,
+                                             std::int16_t version) {
+  return produce(transactionalProduceRequest(producer, sequence), version).errorCode;
 }
 
 protocol::EndTxnResponse Transactions::endTxn(const ProducerIdentity& producer, bool commit, std::int16_t version) {
@@ -97,15 +99,15 @@ protocol::EndTxnResponse Transactions::endTxn(const ProducerIdentity& producer, 
   return client_.call(request, version);
 }
 
-void Transactions::finish(ProducerIdentity& producer, bool commit, std::int16_t version) {
+void Transactions::completeTransaction(ProducerIdentity& producer, bool commit, std::int16_t version) {
   const auto response = endTxn(producer, commit, version);
   ASSERT_EQ(response.errorCode, ErrorCode::None);
   if (version >= kEndTxnV2) producer = {producer.name, response.producerId, response.producerEpoch};
   awaitState(producer, commit ? "CompleteCommit" : "CompleteAbort");
 }
 
-protocol::TxnOffsetCommitRequest Transactions::offsetRequest(const ProducerIdentity& producer,
-                                                             std::int64_t offset) const {
+protocol::TxnOffsetCommitRequest Transactions::txnOffsetCommitRequest(const ProducerIdentity& producer,
+                                                                      std::int64_t offset) const {
   protocol::TxnOffsetCommitRequest request;
   request.transactionalId = producer.name;
   request.groupId = group_;
@@ -118,7 +120,7 @@ protocol::TxnOffsetCommitRequest Transactions::offsetRequest(const ProducerIdent
   return request;
 }
 
-ErrorCode Transactions::sendOffset(const protocol::TxnOffsetCommitRequest& request, std::int16_t version) {
+ErrorCode Transactions::txnOffsetCommit(const protocol::TxnOffsetCommitRequest& request, std::int16_t version) {
   return client_.call(request, version).topics.at(0).partitions.at(0).errorCode;
 }
 
@@ -155,7 +157,7 @@ protocol::DescribeProducersResponse::PartitionResponse Transactions::describePro
   return client_.call(request, 0).topics.at(0).partitions.at(0);
 }
 
-std::string Transactions::log() {
+std::string Transactions::batchTypesAndEpochs() {
   std::string text;
   for (const auto& stored : batchesOf(fetch(fetchRequest(0)))) {
     auto reader = stored.records(1 << 20).value();

@@ -44,31 +44,34 @@ class Transactions : public Groups {
 
   ProducerIdentity newProducer(std::int32_t timeoutMs = 60'000);
   /// Sends InitProducerId. An identity with only a name stands for a new instance of the producer.
-  protocol::InitProducerIdResponse init(const ProducerIdentity& producer, std::int16_t version = 5,
-                                        std::int32_t timeoutMs = 60'000);
+  protocol::InitProducerIdResponse initProducerId(const ProducerIdentity& producer, std::int16_t version = 5,
+                                                  std::int32_t timeoutMs = 60'000);
   /// Returns the error of each partition, ordered by partition.
   std::vector<ErrorCode> addPartitions(const ProducerIdentity& producer, std::vector<std::int32_t> partitions,
                                        std::int16_t version = 3, bool verifyOnly = false);
   ErrorCode addPartition(const ProducerIdentity& producer, std::int16_t version = 3);
   ErrorCode addOffsets(const ProducerIdentity& producer, std::int16_t version = 4);
-  protocol::ProduceRequest writeRequest(const ProducerIdentity& producer, std::int32_t sequence) const;
+  protocol::ProduceRequest transactionalProduceRequest(const ProducerIdentity& producer, std::int32_t sequence) const;
   /// Writes one transactional record to partition 0.
-  ErrorCode write(const ProducerIdentity& producer, std::int32_t sequence = 0, std::int16_t version = kProduceV2);
+  ErrorCode produceTransactional(const ProducerIdentity& producer, std::int32_t sequence = 0,
+                                 std::int16_t version = kProduceV2);
   protocol::EndTxnResponse endTxn(const ProducerIdentity& producer, bool commit, std::int16_t version = kEndTxnV2);
   /// Ends the transaction, waits for its markers and updates the producer's epoch.
-  void finish(ProducerIdentity& producer, bool commit, std::int16_t version = kEndTxnV2);
-  protocol::TxnOffsetCommitRequest offsetRequest(const ProducerIdentity& producer, std::int64_t offset) const;
-  ErrorCode sendOffset(const protocol::TxnOffsetCommitRequest& request, std::int16_t version = 5);
+  void completeTransaction(ProducerIdentity& producer, bool commit, std::int16_t version = kEndTxnV2);
+  protocol::TxnOffsetCommitRequest txnOffsetCommitRequest(const ProducerIdentity& producer, std::int64_t offset) const;
+  ErrorCode txnOffsetCommit(const protocol::TxnOffsetCommitRequest& request, std::int16_t version = 5);
   protocol::OffsetFetchResponse::OffsetFetchResponsePartition fetchOffset(bool requireStable);
 
   TransactionState describeTransaction(const std::string& name);
-  std::string state() { return describeTransaction(producer_.name).transactionState; }
+  std::string transactionState() { return describeTransaction(producer_.name).transactionState; }
   void awaitState(const ProducerIdentity& producer, const std::string& expected);
   protocol::DescribeProducersResponse::PartitionResponse describeProducers(const std::string& topic,
                                                                            std::int32_t partition = 0);
   /// Summarizes partition 0 as the type and producer epoch of each batch: "data@0 COMMIT@1".
-  std::string log();
-  std::int64_t lastStableOffset() { return listOffset(listRequest(-1, kReadCommitted)).offset; }
+  std::string batchTypesAndEpochs();
+  std::int64_t lastStableOffset() {
+    return listOffset(listOffsetsRequest(protocol::kLatestTimestamp, kReadCommitted)).offset;
+  }
 
   ProducerIdentity producer_ = newProducer();
 };

@@ -127,7 +127,7 @@ TEST_F(AdminErrorsList, DescribeConfigsReturnsValueSourceAndDocumentation) {
 TEST_F(AdminErrorsList, ListOffsetsSupportsEveryOffsetSpec) {
   const std::string topic = makeTopic("offsets");
   const TopicPartition tp{topic, 0};
-  fill(topic, 10);
+  produceNumbers(topic, 10);
   {
     TextProducer producer(config());
     producer.send({.topic = topic, .timestamp = firstTimestamp() + 500, .value = "the newest"}).get();
@@ -154,8 +154,8 @@ TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {
   if (isBefore("2.6")) GTEST_SKIP() << "needs static members and group states";
   const std::string topic = makeTopic("members", 3);
   const std::string group = uniqueName("members");
-  TextConsumer first(reading(group, {{"client.id", "first"}}));
-  TextConsumer second(reading(group, {{"client.id", "second"}, {"group.instance.id", "static"}}));
+  TextConsumer first(consumerConfig(group, {{"client.id", "first"}}));
+  TextConsumer second(consumerConfig(group, {{"client.id", "second"}, {"group.instance.id", "static"}}));
   first.subscribe({topic});
   second.subscribe({topic});
   eventually("they share", [&] {
@@ -202,7 +202,7 @@ TEST_F(AdminErrorsList, RemovesMembersThatHaveStopped) {
   const std::string group = uniqueName("stopped");
   const auto describe = [&] { return admin().describeClassicGroups({group}).values.at(group).get(); };
   const auto joinAndStop = [&] {
-    TextConsumer member(reading(group, {{"group.instance.id", "static"}}));
+    TextConsumer member(consumerConfig(group, {{"group.instance.id", "static"}}));
     member.subscribe({topic});
     eventually("it has joined", [&] {
       (void)member.poll(20ms);

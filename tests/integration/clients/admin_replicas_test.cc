@@ -70,7 +70,7 @@ TEST_F(AdminReplicas, BadReassignmentsAreRejected) {
 TEST_F(AdminReplicas, APartitionMovesWithItsRecords) {
   if (TestCluster::get().nodes() < 3) GTEST_SKIP() << "needs three brokers";
   const TopicPartition partition = createOn({1});
-  fill(partition.topic, 100);
+  produceNumbers(partition.topic, 100);
   const auto grow = [&] { reassign(partition, {2, 3}, {.allowReplicationFactorChange = false}); };
   if (!isRefusedBefore("4.1", grow)) {
     EXPECT_THROW(grow(), InvalidReplicationFactorException);
@@ -82,14 +82,14 @@ TEST_F(AdminReplicas, APartitionMovesWithItsRecords) {
   // The controller's periodic rebalance may get there first.
   EXPECT_THAT(election.code(), ::testing::AnyOf(ErrorCode::None, ErrorCode::ElectionNotNeeded));
   awaitState(partition, 3, {3, 2});
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   consumer.assign({partition});
-  EXPECT_EQ(take(consumer, 100), numbers(0, 100));
+  EXPECT_EQ(pollValues(consumer, 100), numbers(0, 100));
 }
 
 TEST_F(AdminReplicas, LogDirectoriesShowAReplica) {
   const TopicPartition partition = createOn({1});
-  fill(partition.topic, 100);
+  produceNumbers(partition.topic, 100);
   const TopicPartitionReplica replica{partition.topic, 0, 1};
   const TopicPartitionReplica missing{partition.topic, 1, 1};
   const auto located = admin().describeReplicaLogDirs({replica, missing});

@@ -88,7 +88,7 @@ TEST_F(AdminList, AsksAChosenReplicaOrAddress) {
   const auto replicas = static_cast<std::int16_t>(admin().describeCluster().get().nodes.size());
   admin().createTopics({{.name = name, .partitions = 1, .replicationFactor = replicas}}).all.get();
   awaitLeaders(name, 1);
-  fill(name, 3);
+  produceNumbers(name, 3);
   const TopicPartition partition{name, 0};
   admin().alterConsumerGroupOffsets(name, {{partition, {2}}}).all.get();
   const Node coordinator = admin().describeConsumerGroups({name}).values.at(name).get().coordinator;
@@ -129,7 +129,7 @@ TEST_F(AdminList, FindsOffsetsOfAnEmptyTopic) {
 TEST_F(AdminList, DeletesRecordsWithAResultForEachPartition) {
   const std::string name = makeTopic("trimmed", 3);
   const std::string compacted = makeTopic("table", 1, {{"cleanup.policy", "compact"}});
-  for (const std::int32_t partition : {0, 1, 2}) fill(name, 5, partition);
+  for (const std::int32_t partition : {0, 1, 2}) produceNumbers(name, 5, partition);
   const auto deleted = admin().deleteRecords({{{name, 0}, RecordsToDelete::beforeOffset(3)},
                                               {{name, 1}, RecordsToDelete::beforeOffset(-1)},
                                               {{name, 2}, RecordsToDelete::beforeOffset(6)},

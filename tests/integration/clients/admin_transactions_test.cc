@@ -53,10 +53,10 @@ TEST_F(AdminTransactions, AbortsATransactionOnOnePartition) {
   const ProducerState open = producerState();
   EXPECT_EQ(open.currentTransactionStartOffset, 0);
   admin().abortTransaction({partition_, open.producerId, open.producerEpoch}).get();
-  fill(name_, 1);
-  TextConsumer consumer(reading("", {{"isolation.level", "read_committed"}}));
+  produceNumbers(name_, 1);
+  TextConsumer consumer(consumerConfig("", {{"isolation.level", "read_committed"}}));
   consumer.assign({partition_});
-  EXPECT_EQ(takeOne(consumer), "0");
+  EXPECT_EQ(pollFirstValue(consumer), "0");
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ std::string outcomeOf(const std::exception_ptr& error) {
 class OnAsio : public ::testing::Test {
  protected:
   OnAsio() { consumer->subscribe({"t"}); }
-  Config reading() const {
+  Config consumerConfig() const {
     return cluster.clientConfig()
         .set("group.id", "g")
         .set("auto.offset.reset", "earliest")
@@ -84,7 +84,7 @@ class OnAsio : public ::testing::Test {
   Values values;
   TextProducer producer{cluster.clientConfig().set("buffer.memory", 65536)};
   TextProducer transactional{cluster.clientConfig().set("transactional.id", "x")};
-  std::optional<TextConsumer> consumer{std::in_place, reading()};
+  std::optional<TextConsumer> consumer{std::in_place, consumerConfig()};
 };
 
 /// Only the timer resumes the broker, so a call that blocked the loop would time out.
@@ -236,7 +236,7 @@ TEST_F(OnAsio, AListenerAwaitsItsCommitBeforePartitionsMove) {
     outcomes = {};
     producer.send(recordOf(protocol)).get();
     producer.send({.topic = protocol, .value = "other topic"}).get();
-    consumer.emplace(reading().set("group.protocol", protocol));
+    consumer.emplace(consumerConfig().set("group.protocol", protocol));
     consumer->subscribe({"t"}, {.onPartitionsRevoked = onRevoked});
     run(read(1));
     consumer->subscribe({protocol}, {.onPartitionsRevoked = onRevoked});
@@ -313,7 +313,7 @@ TEST_F(OnAsio, DestroyingAContextDestroysAPollThatWaitsOnAnOldStyleStrand) {
 }
 
 TEST_F(OnAsio, AStoppedLoopCommitsNoRecordsThatItMayNotHaveHandled) {
-  const Config committing = reading().set("enable.auto.commit", true);
+  const Config committing = consumerConfig().set("enable.auto.commit", true);
   producer.send(recordOf("unfinished")).get();
   for (const bool closesAsync : {false, true}) {
     values = {};
@@ -322,7 +322,7 @@ TEST_F(OnAsio, AStoppedLoopCommitsNoRecordsThatItMayNotHaveHandled) {
     run(read(1));
     if (closesAsync) asyncClose(*consumer, noting());
     run();
-    consumer.emplace(reading());
+    consumer.emplace(consumerConfig());
     ASSERT_EQ(consumer->committed({{"t", 0}}).size(), closesAsync ? 1U : 0U);
   }
 }
@@ -340,7 +340,7 @@ TEST_F(OnAsio, APollEndsAtItsTimeoutOrWithTheErrorOfABlockingPoll) {
   context.poll();
   consumer->unsubscribe();
   run();
-  consumer.emplace(reading().set("auto.offset.reset", "none"));
+  consumer.emplace(consumerConfig().set("auto.offset.reset", "none"));
   consumer->assign({{"t", 0}});
   asyncPoll(*consumer, 1h, noting());
   run();

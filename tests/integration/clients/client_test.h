@@ -26,7 +26,7 @@ using namespace std::chrono_literals;
 using TextProducer = Producer<std::string, std::string>;
 using TextConsumer = Consumer<std::string, std::string>;
 
-/// The timestamp of fill()'s first record. It is only an hour ago, so that no broker expires the records.
+/// The timestamp of produceNumbers()'s first record. It is only an hour ago, so that no broker expires the records.
 inline std::int64_t firstTimestamp() {
   static const std::int64_t at = systemClock().wallMillis() - 3'600'000;
   return at;
@@ -67,8 +67,8 @@ class ClientTest : public ::testing::Test {
     return result;
   }
   /// Like config(), for a consumer that reads from the beginning. An empty `group` means no group.
-  static Config reading(const std::string& group,
-                        std::initializer_list<std::pair<std::string_view, std::string_view>> values = {}) {
+  static Config consumerConfig(const std::string& group,
+                               std::initializer_list<std::pair<std::string_view, std::string_view>> values = {}) {
     Config result = config({{"auto.offset.reset", "earliest"}, {"enable.auto.commit", "false"}});
     if (!group.empty()) result.set("group.id", group);
     for (const auto& [name, value] : values) result.set(name, value);
@@ -118,8 +118,8 @@ class ClientTest : public ::testing::Test {
     });
   }
   /// Writes `count` records "0", "1", ... to one partition, with timestamps firstTimestamp() + 0, 1, ...
-  static void fill(const std::string& topic, int count, std::int32_t partition = 0, int from = 0,
-                   Config with = config()) {
+  static void produceNumbers(const std::string& topic, int count, std::int32_t partition = 0, int from = 0,
+                             Config with = config()) {
     TextProducer producer(with);
     std::vector<SendFuture> sent;
     for (int i = from; i < from + count; ++i) {
@@ -144,7 +144,7 @@ class ClientTest : public ::testing::Test {
   }
   /// Polls for exactly `count` records, and returns their values in order of arrival.
   template <class AnyConsumer>
-  static std::vector<std::string> take(AnyConsumer& consumer, std::size_t count) {
+  static std::vector<std::string> pollValues(AnyConsumer& consumer, std::size_t count) {
     std::vector<std::string> values;
     const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     while (values.size() < count && std::chrono::steady_clock::now() < end) {
@@ -155,7 +155,7 @@ class ClientTest : public ::testing::Test {
   }
   /// Returns the value of the first record, and discards the rest of that poll.
   template <class AnyConsumer>
-  static std::string takeOne(AnyConsumer& consumer) {
+  static std::string pollFirstValue(AnyConsumer& consumer) {
     const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     while (std::chrono::steady_clock::now() < end) {
       for (const auto& record : consumer.poll(100ms)) return record.value.value_or("(null)");
@@ -170,7 +170,7 @@ class ClientTest : public ::testing::Test {
       return consumer.assignment().size() == partitions;
     });
   }
-  /// Returns "0", "1", ... as fill() writes them.
+  /// Returns "0", "1", ... as produceNumbers() writes them.
   static std::vector<std::string> numbers(int from, int to) {
     std::vector<std::string> result;
     for (int i = from; i < to; ++i) result.push_back(std::to_string(i));

@@ -21,8 +21,8 @@ class ConsumerList : public ClientTest {
     name_ = makeTopic("consumer", kPartitions);
     const std::vector<std::string> codecs = {"none", "gzip", "snappy", "lz4"};
     for (int partition = 0; partition < kPartitions; ++partition) {
-      fill(name_, kRecordsPerPartition, partition, 0,
-           config({{"compression.type", codecs[static_cast<std::size_t>(partition)]}}));
+      produceNumbers(name_, kRecordsPerPartition, partition, 0,
+                     config({{"compression.type", codecs[static_cast<std::size_t>(partition)]}}));
     }
   }
   /// Polls until `done` or kTestTimeout, checking order and values.
@@ -51,7 +51,7 @@ TEST_F(ConsumerList, ReadsEveryCodecAndContinuesFromItsCommitsAfterARestart) {
   constexpr std::int64_t total = kPartitions * kRecordsPerPartition;
   std::map<std::int32_t, std::int64_t> next;
   {
-    Config settings = reading(name_);
+    Config settings = consumerConfig(name_);
     settings.set("max.poll.records", "300");
     TextConsumer consumer(settings);
     consumer.subscribe({name_});
@@ -63,7 +63,7 @@ TEST_F(ConsumerList, ReadsEveryCodecAndContinuesFromItsCommitsAfterARestart) {
     }
     consumer.close(5s);
   }
-  TextConsumer consumer(reading(name_));
+  TextConsumer consumer(consumerConfig(name_));
   consumer.subscribe({name_});
   pollUntil(consumer, next, [&] { return sum(next) == total; });
   EXPECT_TRUE(consumer.poll(300ms).isEmpty()) << "no record should be returned twice";
@@ -72,7 +72,7 @@ TEST_F(ConsumerList, ReadsEveryCodecAndContinuesFromItsCommitsAfterARestart) {
 TEST_F(ConsumerList, AnotherThreadReadsTheMetricsOfAllClientsUntilTheyHaveClosed) {
   constexpr std::int64_t total = kPartitions * kRecordsPerPartition;
   const std::string copies = makeTopic("copies");
-  TextConsumer consumer(reading(name_, {{"max.poll.records", "100"}}));
+  TextConsumer consumer(consumerConfig(name_, {{"max.poll.records", "100"}}));
   TextProducer producer(config());
   const auto sumOfAll = [&](std::string_view group, std::string_view name) {
     double result = 0;
@@ -91,7 +91,7 @@ TEST_F(ConsumerList, AnotherThreadReadsTheMetricsOfAllClientsUntilTheyHaveClosed
   });
   EXPECT_NO_THROW({
     consumer.subscribe({name_});
-    for (const std::string& value : take(consumer, total)) (void)producer.send({.topic = copies, .value = value});
+    for (const std::string& value : pollValues(consumer, total)) (void)producer.send({.topic = copies, .value = value});
     consumer.commitSync();
     consumer.close();
     producer.close();
@@ -103,8 +103,8 @@ TEST_F(ConsumerList, AnotherThreadReadsTheMetricsOfAllClientsUntilTheyHaveClosed
 }
 
 TEST_F(ConsumerList, TwoMembersShareATopicAndOneTakesOverWhenTheOtherLeaves) {
-  TextConsumer first(reading(name_));
-  TextConsumer second(reading(name_));
+  TextConsumer first(consumerConfig(name_));
+  TextConsumer second(consumerConfig(name_));
   first.subscribe({name_});
   second.subscribe({name_});
   const auto deadline = std::chrono::steady_clock::now() + kTestTimeout;
@@ -128,7 +128,7 @@ TEST_F(ConsumerList, TwoMembersShareATopicAndOneTakesOverWhenTheOtherLeaves) {
 }
 
 TEST_F(ConsumerList, SeeksListsOffsetsAndFollowsNewRecords) {
-  TextConsumer consumer(reading(name_));
+  TextConsumer consumer(consumerConfig(name_));
   const TopicPartition partition{name_, 2};
   consumer.assign({partition});
   consumer.seek(partition, 490);
@@ -150,13 +150,13 @@ TEST_F(ConsumerList, SeeksListsOffsetsAndFollowsNewRecords) {
 }
 
 TEST_F(ConsumerList, ResetsAnOffsetThatIsOutOfRange) {
-  TextConsumer consumer(reading(name_));
+  TextConsumer consumer(consumerConfig(name_));
   consumer.assign({{name_, 0}});
   consumer.seek({name_, 0}, 1'000'000);
   std::map<std::int32_t, std::int64_t> next;
   pollUntil(consumer, next, [&] { return next[0] == kRecordsPerPartition; });
 
-  TextConsumer strict(reading(name_, {{"auto.offset.reset", "none"}}));
+  TextConsumer strict(consumerConfig(name_, {{"auto.offset.reset", "none"}}));
   strict.assign({{name_, 0}});
   EXPECT_THROW(for (;;)(void) strict.poll(100ms), NoOffsetForPartitionException);
   strict.seek({name_, 0}, 1'000'000);

@@ -33,9 +33,10 @@ class GroupProtocols : public ClientTest {
     admin().incrementalAlterConfigs({{group, {{.name = "consumer.heartbeat.interval.ms", .value = "500"}}}}).all.get();
   }
   Config cooperative() {
-    return reading(group_, {{"partition.assignment.strategy", "cooperative-sticky"}, {"heartbeat.interval.ms", "100"}});
+    return consumerConfig(group_,
+                          {{"partition.assignment.strategy", "cooperative-sticky"}, {"heartbeat.interval.ms", "100"}});
   }
-  Config modern() { return reading(group_, {{"group.protocol", "consumer"}}); }
+  Config modern() { return consumerConfig(group_, {{"group.protocol", "consumer"}}); }
 
   /// Polls all members until they have these numbers of partitions, and checks that none has two owners meanwhile.
   static void awaitAssignments(const std::vector<RecordingConsumer*>& members, const std::vector<std::size_t>& counts) {
@@ -57,7 +58,7 @@ class GroupProtocols : public ClientTest {
 
   void movesOnlyWhatItMust(Config config) {
     const std::string topic = makeTopic("moves", 4);
-    for (int partition = 0; partition < 4; ++partition) fill(topic, 5, partition);
+    for (int partition = 0; partition < 4; ++partition) produceNumbers(topic, 5, partition);
     config.set("enable.auto.commit", "true").set("auto.commit.interval.ms", "3600000");
     RecordingConsumer first(config, topic);
     eventually("the first member reads everything", [&] {
@@ -127,12 +128,12 @@ TEST_F(GroupProtocols, TheBrokerResolvesAPattern) {
   if (isBefore("4.0")) GTEST_SKIP() << "needs group.protocol=consumer";
   const std::string prefix = uniqueName("pattern");
   const std::string topic = makeTopic(prefix);
-  fill(topic, 3);
+  produceNumbers(topic, 3);
   TextConsumer consumer(modern());
   consumer.subscribe(SubscriptionPattern{"("});
   EXPECT_THROW(awaitAssignment(consumer, 1), InvalidRegularExpressionException);
   consumer.subscribe(SubscriptionPattern{prefix + "-.*"});
-  EXPECT_EQ(take(consumer, 3), numbers(0, 3));
+  EXPECT_EQ(pollValues(consumer, 3), numbers(0, 3));
   EXPECT_EQ(consumer.partitionsFor(topic).size(), 1U);
   consumer.commitSync();
   admin().deleteTopics({topic}).all.get();

@@ -28,13 +28,13 @@ class GroupsList : public ClientTest {
 
 TEST_F(GroupsList, TheNextMemberResumesFromCommittedOffsets) {
   const std::string topic = makeTopic("commit", 2);
-  fill(topic, 30, 0);
-  fill(topic, 30, 1);
+  produceNumbers(topic, 30, 0);
+  produceNumbers(topic, 30, 1);
   {
-    TextConsumer consumer(reading(group_));
+    TextConsumer consumer(consumerConfig(group_));
     consumer.subscribe({topic});
     EXPECT_TRUE(consumer.committed({{topic, 0}}).empty());
-    (void)take(consumer, 60);
+    (void)pollValues(consumer, 60);
     consumer.commitSync();
     const OffsetMap committed = consumer.committed({{topic, 0}, {topic, 1}});
     EXPECT_EQ((committed.at({topic, 0}).offset), 30);
@@ -43,16 +43,16 @@ TEST_F(GroupsList, TheNextMemberResumesFromCommittedOffsets) {
     EXPECT_EQ((consumer.committed({{topic, 0}}).at({topic, 0}).metadata), "a dozen");
     consumer.close();
   }
-  TextConsumer next(reading(group_));
+  TextConsumer next(consumerConfig(group_));
   next.subscribe({topic});
-  EXPECT_EQ(take(next, 18), numbers(12, 30));
+  EXPECT_EQ(pollValues(next, 18), numbers(12, 30));
   EXPECT_TRUE(next.poll(200ms).isEmpty());
 }
 
 TEST_F(GroupsList, AsyncCommitCallbacksRunInOrder) {
   const std::string topic = makeTopic("async");
-  fill(topic, 10);
-  TextConsumer consumer(reading(group_));
+  produceNumbers(topic, 10);
+  TextConsumer consumer(consumerConfig(group_));
   consumer.assign({{topic, 0}});
   // Asynchronous commits are not retried, so the coordinator must be ready. This call waits for it.
   EXPECT_TRUE(consumer.committed({{topic, 0}}).empty());
@@ -74,12 +74,12 @@ TEST_F(GroupsList, AsyncCommitCallbacksRunInOrder) {
 
 TEST_F(GroupsList, AutoCommitRunsPeriodicallyAndOnClose) {
   const std::string topic = makeTopic("auto");
-  fill(topic, 10);
-  TextConsumer other(reading(group_));
+  produceNumbers(topic, 10);
+  TextConsumer other(consumerConfig(group_));
   {
-    TextConsumer consumer(reading(group_, {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "100"}}));
+    TextConsumer consumer(consumerConfig(group_, {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "100"}}));
     consumer.subscribe({topic});
-    (void)take(consumer, 10);
+    (void)pollValues(consumer, 10);
     eventually("the interval commits", [&] {
       (void)consumer.poll(20ms);
       const auto committed = other.committed({{topic, 0}});
@@ -87,11 +87,12 @@ TEST_F(GroupsList, AutoCommitRunsPeriodicallyAndOnClose) {
     });
   }
   {
-    TextConsumer consumer(reading(group_, {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "3600000"}}));
+    TextConsumer consumer(
+        consumerConfig(group_, {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "3600000"}}));
     consumer.subscribe({topic});
     awaitAssignment(consumer, 1);
-    fill(topic, 5, 0, 10);
-    (void)take(consumer, 5);
+    produceNumbers(topic, 5, 0, 10);
+    (void)pollValues(consumer, 5);
     EXPECT_EQ((other.committed({{topic, 0}}).at({topic, 0}).offset), 10);
     consumer.close();
   }
@@ -101,11 +102,11 @@ TEST_F(GroupsList, AutoCommitRunsPeriodicallyAndOnClose) {
 TEST_F(GroupsList, TheListenerIsNotifiedOfEveryAssignmentChange) {
   const std::string topic = makeTopic("listener", 4);
   auto listener = std::make_shared<RecordingListener>();
-  TextConsumer first(reading(group_));
+  TextConsumer first(consumerConfig(group_));
   first.subscribe({topic}, listener);
   awaitAssignment(first, 4);
   EXPECT_EQ(listener->events, (std::vector<std::string>{"assigned 4"}));
-  TextConsumer second(reading(group_));
+  TextConsumer second(consumerConfig(group_));
   second.subscribe({topic});
   eventually("they share", [&] {
     (void)first.poll(20ms);
@@ -126,26 +127,26 @@ TEST_F(GroupsList, TheListenerIsNotifiedOfEveryAssignmentChange) {
 
 TEST_F(GroupsList, PositionsMayBeChangedInTheListener) {
   const std::string topic = makeTopic("seek");
-  fill(topic, 30);
+  produceNumbers(topic, 30);
   auto listener = std::make_shared<RecordingListener>();
-  TextConsumer consumer(reading(group_));
+  TextConsumer consumer(consumerConfig(group_));
   listener->whenAssigned = [&] {
     EXPECT_EQ(consumer.position({topic, 0}), 0);
     consumer.seek({topic, 0}, 25);
   };
   consumer.subscribe({topic}, listener);
-  EXPECT_EQ(take(consumer, 5), numbers(25, 30));
+  EXPECT_EQ(pollValues(consumer, 5), numbers(25, 30));
 }
 
 TEST_F(GroupsList, AMemberThatStopsPollingIsRemovedAndItsCommitFails) {
   const std::string topic = makeTopic("slow");
-  fill(topic, 10);
+  produceNumbers(topic, 10);
   auto listener = std::make_shared<RecordingListener>();
-  TextConsumer slow(reading(group_, {{"max.poll.interval.ms", "500"}, {"session.timeout.ms", "6000"}}));
+  TextConsumer slow(consumerConfig(group_, {{"max.poll.interval.ms", "500"}, {"session.timeout.ms", "6000"}}));
   slow.subscribe({topic}, listener);
-  (void)take(slow, 10);
+  (void)pollValues(slow, 10);
   const auto generation = slow.groupMetadata().generationId;
-  TextConsumer next(reading(group_));
+  TextConsumer next(consumerConfig(group_));
   next.subscribe({topic});
   awaitAssignment(next, 1);
   EXPECT_GT(next.groupMetadata().generationId, generation);
@@ -165,7 +166,7 @@ TEST_F(GroupsList, AMemberThatStopsPollingIsRemovedAndItsCommitFails) {
 TEST_F(GroupsList, AStaticMemberRejoinsWithoutARebalance) {
   const std::string topic = makeTopic("static", 2);
   const auto settings = [&](const char* instance) {
-    return reading(group_, {{"group.instance.id", instance}, {"session.timeout.ms", "30000"}});
+    return consumerConfig(group_, {{"group.instance.id", instance}, {"session.timeout.ms", "30000"}});
   };
   TextConsumer first(settings("one"));
   first.subscribe({topic});
@@ -194,7 +195,7 @@ TEST_F(GroupsList, AStaticMemberRejoinsWithoutARebalance) {
 TEST_F(GroupsList, ADuplicateInstanceIdFencesTheOlderMember) {
   if (isBefore("2.3")) GTEST_SKIP() << "needs static members";
   const std::string topic = makeTopic("fenced");
-  const Config settings = reading(group_, {{"group.instance.id", "same"}, {"heartbeat.interval.ms", "200"}});
+  const Config settings = consumerConfig(group_, {{"group.instance.id", "same"}, {"heartbeat.interval.ms", "200"}});
   TextConsumer older(settings);
   older.subscribe({topic});
   awaitAssignment(older, 1);
@@ -211,7 +212,7 @@ TEST_F(GroupsList, ADuplicateInstanceIdFencesTheOlderMember) {
 
 TEST_F(GroupsList, GroupMetadataReportsMemberIdAndGeneration) {
   const std::string topic = makeTopic("metadata");
-  TextConsumer consumer(reading(group_, {{"client.id", "me"}}));
+  TextConsumer consumer(consumerConfig(group_, {{"client.id", "me"}}));
   EXPECT_EQ(consumer.groupMetadata().groupId, group_);
   EXPECT_EQ(consumer.groupMetadata().generationId, -1);
   consumer.subscribe({topic});
@@ -229,9 +230,9 @@ TEST_F(GroupsList, GroupMetadataReportsMemberIdAndGeneration) {
 TEST_F(GroupsList, AChangedSubscriptionChangesTheAssignment) {
   const std::string firstTopic = makeTopic("one");
   const std::string secondTopic = makeTopic("two", 2);
-  fill(firstTopic, 1);
-  fill(secondTopic, 1, 1);
-  TextConsumer consumer(reading(group_));
+  produceNumbers(firstTopic, 1);
+  produceNumbers(secondTopic, 1, 1);
+  TextConsumer consumer(consumerConfig(group_));
   consumer.subscribe({firstTopic});
   awaitAssignment(consumer, 1);
   consumer.subscribe({firstTopic, secondTopic});
@@ -250,7 +251,7 @@ TEST_F(GroupsList, APatternMatchesTopicsCreatedLater) {
   };
   make("-a");
   make("other");
-  TextConsumer consumer(reading(group_, {{"metadata.max.age.ms", "300"}}));
+  TextConsumer consumer(consumerConfig(group_, {{"metadata.max.age.ms", "300"}}));
   consumer.subscribePattern(prefix + "-.*");
   awaitAssignment(consumer, 1);
   EXPECT_EQ(consumer.assignment().front().topic, prefix + "-a");
@@ -264,19 +265,20 @@ TEST_F(GroupsList, APatternMatchesTopicsCreatedLater) {
 
 TEST_F(GroupsList, NewPartitionsOfATopicAreAssigned) {
   const std::string topic = makeTopic("grown");
-  TextConsumer consumer(reading(group_, {{"metadata.max.age.ms", "300"}}));
+  TextConsumer consumer(consumerConfig(group_, {{"metadata.max.age.ms", "300"}}));
   consumer.subscribe({topic});
   awaitAssignment(consumer, 1);
   admin().createPartitions({{topic, {.totalCount = 3}}}).all.get();
   awaitAssignment(consumer, 3);
   awaitLeaders(topic, 3);
-  fill(topic, 5, 2);
-  EXPECT_EQ(take(consumer, 5), numbers(0, 5));
+  produceNumbers(topic, 5, 2);
+  EXPECT_EQ(pollValues(consumer, 5), numbers(0, 5));
 }
 
 TEST_F(GroupsList, ASubscribedTopicIsAssignedOnceItIsCreated) {
   const std::string topic = uniqueName("later");
-  TextConsumer consumer(reading(group_, {{"metadata.max.age.ms", "300"}, {"allow.auto.create.topics", "false"}}));
+  TextConsumer consumer(
+      consumerConfig(group_, {{"metadata.max.age.ms", "300"}, {"allow.auto.create.topics", "false"}}));
   consumer.subscribe({topic});
   EXPECT_TRUE(consumer.poll(500ms).isEmpty());
   EXPECT_TRUE(consumer.assignment().empty());
@@ -286,7 +288,7 @@ TEST_F(GroupsList, ASubscribedTopicIsAssignedOnceItIsCreated) {
 }
 
 TEST_F(GroupsList, PollReportsAnInvalidTopicName) {
-  TextConsumer consumer(reading(group_));
+  TextConsumer consumer(consumerConfig(group_));
   consumer.subscribe({"not/legal"});
   EXPECT_THROW(eventually("poll tells",
                           [&] {
@@ -299,7 +301,7 @@ TEST_F(GroupsList, PollReportsAnInvalidTopicName) {
 
 TEST_F(GroupsList, OversizedCommitMetadataIsRejected) {
   const std::string topic = makeTopic("large-metadata");
-  TextConsumer consumer(reading(group_));
+  TextConsumer consumer(consumerConfig(group_));
   consumer.assign({{topic, 0}});
   EXPECT_THROW(consumer.commitSync(OffsetMap{{{topic, 0}, {.offset = 1, .metadata = std::string(5000, 'm')}}}),
                OffsetMetadataTooLargeException);
@@ -308,7 +310,8 @@ TEST_F(GroupsList, OversizedCommitMetadataIsRejected) {
 }
 
 TEST_F(GroupsList, ACommitForAnUnknownTopicTimesOut) {
-  TextConsumer consumer(reading(group_, {{"default.api.timeout.ms", "600"}, {"allow.auto.create.topics", "false"}}));
+  TextConsumer consumer(
+      consumerConfig(group_, {{"default.api.timeout.ms", "600"}, {"allow.auto.create.topics", "false"}}));
   const std::string nowhere = uniqueName("nowhere");
   consumer.assign({{nowhere, 0}});
   EXPECT_THROW(consumer.commitSync(OffsetMap{{{nowhere, 0}, {.offset = 1}}}), TimeoutException);
@@ -316,7 +319,7 @@ TEST_F(GroupsList, ACommitForAnUnknownTopicTimesOut) {
 
 TEST_F(GroupsList, ASessionTimeoutOutsideTheBrokersRangeIsReported) {
   const std::string topic = makeTopic("session");
-  TextConsumer consumer(reading(group_, {{"session.timeout.ms", "100"}, {"heartbeat.interval.ms", "30"}}));
+  TextConsumer consumer(consumerConfig(group_, {{"session.timeout.ms", "100"}, {"heartbeat.interval.ms", "30"}}));
   consumer.subscribe({topic});
   EXPECT_THROW(eventually("poll tells",
                           [&] {
@@ -332,7 +335,7 @@ TEST_F(GroupsList, TenMembersReadEveryRecordOnce) {
   const std::string topic = makeTopic("ten", kParts);
   std::vector<std::unique_ptr<TextConsumer>> members;
   for (int i = 0; i < kMembers; ++i) {
-    members.push_back(std::make_unique<TextConsumer>(reading(group_)));
+    members.push_back(std::make_unique<TextConsumer>(consumerConfig(group_)));
     members.back()->subscribe({topic});
   }
   std::map<std::string, int> seen;
@@ -351,7 +354,7 @@ TEST_F(GroupsList, TenMembersReadEveryRecordOnce) {
     return allHave && assigned == kParts;
   });
   // All members have joined, so no further rebalance will cause records to be read twice.
-  for (int p = 0; p < kParts; ++p) fill(topic, 50, p, p * 50);
+  for (int p = 0; p < kParts; ++p) produceNumbers(topic, 50, p, p * 50);
   eventually("all records came", [&] {
     pollAll();
     return seen.size() == kParts * 50;

@@ -119,7 +119,7 @@ TEST_F(Interceptors, ARecordPassesEveryStageInOrderAndExceptionsAreOnlyLogged) {
   EXPECT_THAT(trace.take(), ElementsAre("a send v", "b send va", "serialize vab", "partition vab", "a ack 1@0 h<a><b>",
                                         "b ack 1@0 h<a><b>", "callback", "a close", "b close", "serialize late"));
 
-  TextConsumer consumer(reading(uniqueName("g")).setLogger(sink),
+  TextConsumer consumer(consumerConfig(uniqueName("g")).setLogger(sink),
                         {.valueDeserializer = stages, .interceptors = {a, broken, b}});
   consumer.assign({{topic, 1}});
   const auto records = consumer.poll(kTestTimeout);
@@ -182,8 +182,9 @@ TEST_F(Interceptors, ClosingInsideACallbackWaitsForTheLastAcknowledgement) {
 TEST_F(Interceptors, AutomaticCommitsAreReportedAndIncludeDroppedRecords) {
   write({"x", "drop", "y", "drop"});
   {
-    TextConsumer consumer(reading(uniqueName("g"), {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "10"}}),
-                          {.interceptors = {a}});
+    TextConsumer consumer(
+        consumerConfig(uniqueName("g"), {{"enable.auto.commit", "true"}, {"auto.commit.interval.ms", "10"}}),
+        {.interceptors = {a}});
     consumer.assign({first});
     const auto records = consumer.poll(kTestTimeout);
     std::vector<std::string> values;
@@ -202,7 +203,7 @@ TEST_F(Interceptors, AutomaticCommitsAreReportedAndIncludeDroppedRecords) {
 }
 
 TEST_F(Interceptors, AFailedCommitIsNotReported) {
-  TextConsumer consumer(reading(uniqueName("g")), {.interceptors = {a}});
+  TextConsumer consumer(consumerConfig(uniqueName("g")), {.interceptors = {a}});
   const OffsetMap offsets{{first, {.offset = 1, .metadata = std::string(5000, 'm')}}};
   EXPECT_THROW(consumer.commitSync(offsets), KafkaException);
   consumer.close();
@@ -212,7 +213,7 @@ TEST_F(Interceptors, AFailedCommitIsNotReported) {
 TEST_F(Interceptors, ADeserializationFailureSkipsNoRecord) {
   write({"p", "bad", "q"}, 0);
   write({"r", "bad", "s"}, 1);
-  TextConsumer consumer(reading(""), {.valueDeserializer = stages, .interceptors = {a}});
+  TextConsumer consumer(consumerConfig(""), {.valueDeserializer = stages, .interceptors = {a}});
   consumer.assign({first, {topic, 1}});
   std::map<std::int32_t, std::string> seen;
   eventually("all records are read", [&] {
@@ -239,7 +240,7 @@ TEST_F(Interceptors, ClientsWithoutInterceptorsAcceptNonCopyableTypes) {
   const auto codec = std::make_shared<Counter>();
   Producer<std::string, Boxes> producer(config(), {.valueSerializer = codec});
   producer.send({.topic = topic, .partition = 0, .value = Boxes(3)}).get();
-  Consumer<std::string, Boxes> consumer(reading(""), {.valueDeserializer = codec});
+  Consumer<std::string, Boxes> consumer(consumerConfig(""), {.valueDeserializer = codec});
   consumer.assign({first});
   const auto records = consumer.poll(kTestTimeout);
   ASSERT_EQ(records.count(), 1U);

@@ -61,29 +61,29 @@ TEST_F(ClusterList, KeepsEveryAcknowledgedRecordOnceAndInOrderWhenTheLeaderIsKil
   producer.flush();
   EXPECT_EQ(failed, 0);
   eventually("another leader is known", [&] { return leaderOf(topic) != leader; });
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   consumer.assign({{topic, 0}});
-  EXPECT_EQ(take(consumer, kRecords), numbers(0, kRecords));
+  EXPECT_EQ(pollValues(consumer, kRecords), numbers(0, kRecords));
   startAgain(leader);
   eventually("all three replicas are in sync", [&] { return inSync(topic) == 3; });
   // The consumer follows a leader change automatically.
-  fill(topic, 10, 0, kRecords);
-  EXPECT_EQ(take(consumer, 10), numbers(kRecords, kRecords + 10));
+  produceNumbers(topic, 10, 0, kRecords);
+  EXPECT_EQ(pollValues(consumer, 10), numbers(kRecords, kRecords + 10));
 }
 
 TEST_F(ClusterList, AGroupSurvivesCoordinatorFailover) {
   const std::string topic = makeTopic("coordinator", 2);
   const std::string group = uniqueName("group");
-  fill(topic, 50, 0);
-  TextConsumer consumer(reading(group, {{"session.timeout.ms", "30000"}}));
+  produceNumbers(topic, 50, 0);
+  TextConsumer consumer(consumerConfig(group, {{"session.timeout.ms", "30000"}}));
   consumer.subscribe({topic});
-  (void)take(consumer, 50);
+  (void)pollValues(consumer, 50);
   consumer.commitSync();
   const int coordinator = admin().describeConsumerGroups({group}).values.at(group).get().coordinator.id;
   kill(coordinator);
   // The next records are read and committed through the new coordinator, without duplicates or gaps.
-  fill(topic, 50, 1, 50);
-  EXPECT_EQ(take(consumer, 50), numbers(50, 100));
+  produceNumbers(topic, 50, 1, 50);
+  EXPECT_EQ(pollValues(consumer, 50), numbers(50, 100));
   eventually("a commit reaches the new coordinator", [&] {
     try {
       consumer.commitSync();
@@ -101,8 +101,8 @@ TEST_F(ClusterList, AGroupSurvivesCoordinatorFailover) {
   EXPECT_EQ((committed.at({topic, 1}).offset), 50);
   startAgain(coordinator);
   eventually("all replicas are in sync", [&] { return inSync(topic, 0) == 3 && inSync(topic, 1) == 3; });
-  fill(topic, 10, 0, 50);
-  EXPECT_EQ(take(consumer, 10), numbers(50, 60));
+  produceNumbers(topic, 10, 0, 50);
+  EXPECT_EQ(pollValues(consumer, 10), numbers(50, 60));
   consumer.commitSync();
 }
 

@@ -12,21 +12,22 @@ class OlderBrokers : public ClientTest {
   void readsMessageFormat(const std::string& format, TimestampType timestampType) {
     if (!isBefore("3.0")) GTEST_SKIP() << "needs a broker that writes the old formats";
     const std::string topic = makeTopic("format", 1, {{"message.format.version", format}});
-    EXPECT_THAT(thrownBy([&] { fill(topic, 1); }), ::testing::HasSubstr("set enable.idempotence=false"));
+    EXPECT_THAT(thrownBy([&] { produceNumbers(topic, 1); }), ::testing::HasSubstr("set enable.idempotence=false"));
     int count = 0;
     for (const char* codec : {"none", "gzip", "snappy", "lz4"}) {
-      fill(topic, 10, 0, count,
-           config({{"enable.idempotence", "false"}, {"compression.type", codec}, {"linger.ms", "60000"}}));
+      produceNumbers(topic, 10, 0, count,
+                     config({{"enable.idempotence", "false"}, {"compression.type", codec}, {"linger.ms", "60000"}}));
       count += 10;
     }
     if (!isBefore("2.3")) {
       admin().incrementalAlterConfigs({{{.name = topic}, {{"message.format.version", "2.1"}}}}).all.get();
-      eventually("the topic has format v2", [&] { return thrownBy([&] { fill(topic, 10, 0, 40); }) == "nothing"; });
+      eventually("the topic has format v2",
+                 [&] { return thrownBy([&] { produceNumbers(topic, 10, 0, 40); }) == "nothing"; });
       count += 10;
     }
-    TextConsumer consumer(reading("", {{"max.partition.fetch.bytes", "150"}}));  // cuts most responses short
+    TextConsumer consumer(consumerConfig("", {{"max.partition.fetch.bytes", "150"}}));  // cuts most responses short
     consumer.assign({{topic, 0}});
-    EXPECT_EQ(take(consumer, static_cast<std::size_t>(count)), numbers(0, count));
+    EXPECT_EQ(pollValues(consumer, static_cast<std::size_t>(count)), numbers(0, count));
     consumer.seek({topic, 0}, 35);
     const auto records = consumer.poll(kTestTimeout);
     ASSERT_FALSE(records.empty());

@@ -21,23 +21,23 @@ class PositionsList : public ClientTest {
 
 TEST_F(PositionsList, PositionTracksSeeksAndConsumedRecords) {
   const std::string topic = makeTopic("seek");
-  fill(topic, 100);
+  produceNumbers(topic, 100);
   const TopicPartition tp{topic, 0};
-  TextConsumer consumer(reading("", {{"max.poll.records", "10"}}));
+  TextConsumer consumer(consumerConfig("", {{"max.poll.records", "10"}}));
   consumer.assign({tp});
   EXPECT_EQ(consumer.position(tp), 0);
-  EXPECT_EQ(take(consumer, 10), numbers(0, 10));
+  EXPECT_EQ(pollValues(consumer, 10), numbers(0, 10));
   EXPECT_EQ(consumer.position(tp), 10);
   consumer.seek(tp, 95);
   EXPECT_EQ(consumer.position(tp), 95);
-  EXPECT_EQ(take(consumer, 5), numbers(95, 100));
+  EXPECT_EQ(pollValues(consumer, 5), numbers(95, 100));
   consumer.seekToBeginning({tp});
-  EXPECT_EQ(take(consumer, 10), numbers(0, 10));
+  EXPECT_EQ(pollValues(consumer, 10), numbers(0, 10));
   consumer.seekToEnd();
   EXPECT_EQ(consumer.position(tp), 100);
   EXPECT_TRUE(consumer.poll(50ms).isEmpty());
   consumer.seek(tp, OffsetAndMetadata{.offset = 50, .metadata = "half"});
-  EXPECT_EQ(takeOne(consumer), "50");
+  EXPECT_EQ(pollFirstValue(consumer), "50");
   EXPECT_THROW(consumer.seek(tp, -1), IllegalArgumentException);
   EXPECT_THROW(consumer.seek({topic, 1}, 0), IllegalStateException);
   EXPECT_THROW(consumer.seekToEnd({{topic, 1}}), IllegalStateException);
@@ -46,67 +46,67 @@ TEST_F(PositionsList, PositionTracksSeeksAndConsumedRecords) {
 
 TEST_F(PositionsList, APausedPartitionKeepsItsPosition) {
   const std::string topic = makeTopic("pause", 2);
-  fill(topic, 50, 0);
-  fill(topic, 50, 1);
-  TextConsumer consumer(reading("", {{"max.poll.records", "10"}}));
+  produceNumbers(topic, 50, 0);
+  produceNumbers(topic, 50, 1);
+  TextConsumer consumer(consumerConfig("", {{"max.poll.records", "10"}}));
   consumer.assign({{topic, 0}, {topic, 1}});
   consumer.pause({{topic, 1}});
   EXPECT_EQ(consumer.paused(), (TopicPartitions{{topic, 1}}));
-  EXPECT_EQ(take(consumer, 50), numbers(0, 50));
+  EXPECT_EQ(pollValues(consumer, 50), numbers(0, 50));
   EXPECT_TRUE(consumer.poll(100ms).isEmpty());
   consumer.resume({{topic, 1}});
   EXPECT_TRUE(consumer.paused().empty());
-  EXPECT_EQ(take(consumer, 10), numbers(0, 10));
+  EXPECT_EQ(pollValues(consumer, 10), numbers(0, 10));
   consumer.pause({{topic, 1}});
   EXPECT_TRUE(consumer.poll(100ms).isEmpty()) << "records that were already fetched should be held back too";
   const std::int64_t at = consumer.position({topic, 1});
   consumer.resume({{topic, 1}});
-  EXPECT_EQ(takeOne(consumer), std::to_string(at));
+  EXPECT_EQ(pollFirstValue(consumer), std::to_string(at));
   EXPECT_THROW(consumer.pause({{topic, 7}}), IllegalStateException);
   EXPECT_THROW(consumer.resume({{topic, 7}}), IllegalStateException);
 }
 
 TEST_F(PositionsList, WithoutACommitTheResetPolicyDecides) {
   const std::string topic = makeTopic("reset");
-  fill(topic, 20);
+  produceNumbers(topic, 20);
   const TopicPartition tp{topic, 0};
   {
-    TextConsumer consumer(reading("", {{"auto.offset.reset", "latest"}}));
+    TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "latest"}}));
     consumer.assign({tp});
     EXPECT_EQ(consumer.position(tp), 20);
-    fill(topic, 1, 0, 20);
-    EXPECT_EQ(takeOne(consumer), "20");
+    produceNumbers(topic, 1, 0, 20);
+    EXPECT_EQ(pollFirstValue(consumer), "20");
   }
   {
-    TextConsumer consumer(reading("", {{"auto.offset.reset", "earliest"}}));
+    TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "earliest"}}));
     consumer.assign({tp});
     EXPECT_EQ(consumer.position(tp), 0);
   }
   {
-    TextConsumer consumer(reading("", {{"auto.offset.reset", "none"}}));
+    TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "none"}}));
     consumer.assign({tp});
     EXPECT_THROW((void)consumer.position(tp), NoOffsetForPartitionException);
-    EXPECT_THROW((void)take(consumer, 1), NoOffsetForPartitionException);
+    EXPECT_THROW((void)pollValues(consumer, 1), NoOffsetForPartitionException);
   }
   {
-    TextConsumer consumer(reading("", {{"auto.offset.reset", "by_duration:PT30M"}}));
+    TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "by_duration:PT30M"}}));
     consumer.assign({tp});
     EXPECT_EQ(consumer.position(tp), 21) << "all records are an hour old";
   }
   {
-    TextConsumer consumer(reading("", {{"auto.offset.reset", "by_duration:PT2H"}}));
+    TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "by_duration:PT2H"}}));
     consumer.assign({tp});
     EXPECT_EQ(consumer.position(tp), 0);
   }
-  EXPECT_THROW(TextConsumer(reading("", {{"auto.offset.reset", "sometime"}})), ConfigException);
+  EXPECT_THROW(TextConsumer(consumerConfig("", {{"auto.offset.reset", "sometime"}})), ConfigException);
 }
 
 TEST_F(PositionsList, AnOffsetOutOfRangeIsResetOrReported) {
   const std::string topic = makeTopic("range");
-  fill(topic, 20);
+  produceNumbers(topic, 20);
   const TopicPartition tp{topic, 0};
   {
-    TextConsumer consumer(reading("", {{"auto.offset.reset", "latest"}}));
+    TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "latest"}}));
     consumer.assign({tp});
     consumer.seek(tp, 1'000);
     eventually("the position is at the end", [&] {
@@ -115,29 +115,29 @@ TEST_F(PositionsList, AnOffsetOutOfRangeIsResetOrReported) {
     });
   }
   {
-    TextConsumer consumer(reading(""));
+    TextConsumer consumer(consumerConfig(""));
     consumer.assign({tp});
     consumer.seek(tp, 1'000);
-    EXPECT_EQ(take(consumer, 20), numbers(0, 20));
+    EXPECT_EQ(pollValues(consumer, 20), numbers(0, 20));
   }
-  TextConsumer consumer(reading("", {{"auto.offset.reset", "none"}}));
+  TextConsumer consumer(consumerConfig("", {{"auto.offset.reset", "none"}}));
   consumer.assign({tp});
   consumer.seek(tp, 1'000);
-  EXPECT_THROW((void)take(consumer, 1), OffsetOutOfRangeException);
+  EXPECT_THROW((void)pollValues(consumer, 1), OffsetOutOfRangeException);
   consumer.seek(tp, 19);
-  EXPECT_EQ(takeOne(consumer), "19");
+  EXPECT_EQ(pollFirstValue(consumer), "19");
 }
 
 TEST_F(PositionsList, RecordsThatWereDeletedAreSkippedByTheReset) {
   const std::string topic = makeTopic("deleted");
-  fill(topic, 50);
+  produceNumbers(topic, 50);
   const TopicPartition tp{topic, 0};
   EXPECT_EQ(deleteRecords(tp, 30), 30);
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   consumer.assign({tp});
   EXPECT_EQ(consumer.beginningOffsets({tp}).at(tp), 30);
   consumer.seek(tp, 3);
-  EXPECT_EQ(take(consumer, 20), numbers(30, 50));
+  EXPECT_EQ(pollValues(consumer, 20), numbers(30, 50));
   EXPECT_EQ(admin().listOffsets({{tp, OffsetSpec::earliest()}}).values.at(tp).get().offset, 30);
   EXPECT_EQ(deleteRecords(tp, -1), 50) << "offset -1 should delete all records";
   EXPECT_EQ(consumer.beginningOffsets({tp}).at(tp), 50);
@@ -145,10 +145,10 @@ TEST_F(PositionsList, RecordsThatWereDeletedAreSkippedByTheReset) {
 
 TEST_F(PositionsList, OffsetsAreFoundByTime) {
   const std::string topic = makeTopic("times", 2);
-  fill(topic, 30);
+  produceNumbers(topic, 30);
   const TopicPartition tp{topic, 0};
   const TopicPartition empty{topic, 1};
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   const auto found = consumer.offsetsForTimes({{tp, firstTimestamp() + 10}, {empty, firstTimestamp()}});
   ASSERT_TRUE(found.at(tp));
   EXPECT_EQ(found.at(tp)->offset, 10);
@@ -165,11 +165,11 @@ TEST_F(PositionsList, OffsetsAreFoundByTime) {
 
 TEST_F(PositionsList, LagIsTheDistanceFromPositionToEndOffset) {
   const std::string topic = makeTopic("lag");
-  fill(topic, 30);
+  produceNumbers(topic, 30);
   const TopicPartition tp{topic, 0};
-  TextConsumer consumer(reading("", {{"max.poll.records", "10"}}));
+  TextConsumer consumer(consumerConfig("", {{"max.poll.records", "10"}}));
   consumer.assign({tp});
-  EXPECT_EQ(take(consumer, 10).size(), 10U);
+  EXPECT_EQ(pollValues(consumer, 10).size(), 10U);
   EXPECT_EQ(consumer.currentLag(tp), 20);
   consumer.seek(tp, 25);
   EXPECT_EQ(consumer.currentLag(tp), 5);
@@ -178,7 +178,7 @@ TEST_F(PositionsList, LagIsTheDistanceFromPositionToEndOffset) {
 
 TEST_F(PositionsList, PartitionsForReportsMissingAndInvalidTopicsToAPatternSubscriber) {
   const std::string topic = makeTopic("matched", 1);
-  TextConsumer consumer(reading(topic, {{"allow.auto.create.topics", "false"}}));
+  TextConsumer consumer(consumerConfig(topic, {{"allow.auto.create.topics", "false"}}));
   consumer.subscribePattern(topic);
   eventually("the pattern matches", [&] { return consumer.poll(10ms).isEmpty() && !consumer.assignment().empty(); });
   EXPECT_TRUE(consumer.partitionsFor(uniqueName("nowhere"), 10s).empty());
@@ -188,7 +188,7 @@ TEST_F(PositionsList, PartitionsForReportsMissingAndInvalidTopicsToAPatternSubsc
 
 TEST_F(PositionsList, TopicsAndTheirPartitionsAreReported) {
   const std::string topic = makeTopic("told", 3);
-  TextConsumer consumer(reading("", {{"allow.auto.create.topics", "false"}}));
+  TextConsumer consumer(consumerConfig("", {{"allow.auto.create.topics", "false"}}));
   const auto partitions = consumer.partitionsFor(topic);
   ASSERT_EQ(partitions.size(), 3U);
   EXPECT_EQ(partitions[0].topic, topic);
@@ -205,10 +205,10 @@ TEST_F(PositionsList, TopicsAndTheirPartitionsAreReported) {
 
 TEST_F(PositionsList, RejectsCallsThatAreInvalidInTheCurrentState) {
   const std::string topic = makeTopic("refused");
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   EXPECT_THROW((void)consumer.poll(10ms), IllegalStateException) << "nothing is subscribed or assigned";
   EXPECT_THROW(consumer.subscribe({topic}), InvalidGroupIdException);
-  TextConsumer grouped(reading(uniqueName("group")));
+  TextConsumer grouped(consumerConfig(uniqueName("group")));
   grouped.subscribe({topic});
   EXPECT_THROW(grouped.assign({{topic, 0}}), IllegalStateException);
   EXPECT_THROW(grouped.subscribePattern("x.*"), IllegalStateException);
@@ -230,7 +230,7 @@ TEST_F(PositionsList, RejectsCallsThatAreInvalidInTheCurrentState) {
 
 TEST_F(PositionsList, WakeupInterruptsTheCurrentOrNextBlockingCall) {
   const std::string topic = makeTopic("wakeup");
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   consumer.assign({{topic, 0}});
   consumer.wakeup();
   EXPECT_THROW((void)consumer.poll(10s), WakeupException);
@@ -242,13 +242,13 @@ TEST_F(PositionsList, WakeupInterruptsTheCurrentOrNextBlockingCall) {
   EXPECT_THROW((void)consumer.poll(30s), WakeupException);
   waker.join();
   EXPECT_LT(std::chrono::steady_clock::now() - begin, 10s);
-  fill(topic, 1);
-  EXPECT_EQ(takeOne(consumer), "0") << "the consumer should still work";
+  produceNumbers(topic, 1);
+  EXPECT_EQ(pollFirstValue(consumer), "0") << "the consumer should still work";
 }
 
 TEST_F(PositionsList, AnEmptyPollReturnsAfterItsTimeout) {
   const std::string topic = makeTopic("quiet");
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   consumer.assign({{topic, 0}});
   for (const auto timeout : {0ms, 1ms, 250ms}) {
     const auto begin = std::chrono::steady_clock::now();

@@ -17,7 +17,7 @@ struct PolledRecord {
 class RecordsList : public ClientTest {
  protected:
   static std::vector<PolledRecord> readAll(const std::string& topic, std::size_t count) {
-    TextConsumer consumer(reading(""));
+    TextConsumer consumer(consumerConfig(""));
     consumer.assign({{topic, 0}});
     std::vector<PolledRecord> seen;
     eventually("all records are read", [&] {
@@ -95,7 +95,7 @@ TEST_F(RecordsList, NumbersUseKafkasSerializationFormat) {
     producer.send({.topic = topic, .key = -2, .value = 2.5}).get();
   }
   {
-    Consumer<std::int32_t, double> consumer(reading(""));
+    Consumer<std::int32_t, double> consumer(consumerConfig(""));
     consumer.assign({{topic, 0}});
     int count = 0;
     eventually("the record is read", [&] {
@@ -114,8 +114,8 @@ TEST_F(RecordsList, NumbersUseKafkasSerializationFormat) {
 
 TEST_F(RecordsList, ADeserializationErrorNamesThePartitionAndOffset) {
   const std::string topic = makeTopic("mistyped");
-  fill(topic, 1);
-  Consumer<std::string, std::int64_t> consumer(reading(""));
+  produceNumbers(topic, 1);
+  Consumer<std::string, std::int64_t> consumer(consumerConfig(""));
   consumer.assign({{topic, 0}});
   const std::string message = thrownBy([&] {
     for (;;) {
@@ -154,8 +154,8 @@ TEST_F(RecordsList, FetchSizesSmallerThanABatchStillMakeProgress) {
     for (int i = 0; i < 200; ++i)
       producer.send({.topic = topic, .value = std::to_string(i) + std::string(500, '.')}, nullptr);
   }
-  TextConsumer consumer(
-      reading("", {{"max.partition.fetch.bytes", "100"}, {"fetch.max.bytes", "100"}, {"max.poll.records", "7"}}));
+  TextConsumer consumer(consumerConfig(
+      "", {{"max.partition.fetch.bytes", "100"}, {"fetch.max.bytes", "100"}, {"max.poll.records", "7"}}));
   consumer.assign({{topic, 0}});
   int next = 0;
   eventually("all 200 records are read", [&] {
@@ -178,11 +178,11 @@ TEST_F(RecordsList, ReadsEveryRecordFromManyPartitions) {
     sent.push_back(producer.send({.topic = topic, .partition = i % kPartitions, .value = std::to_string(i)}));
   producer.flush();
   for (auto& future : sent) (void)future.get();
-  TextConsumer consumer(reading(""));
+  TextConsumer consumer(consumerConfig(""));
   TopicPartitions all;
   for (int p = 0; p < kPartitions; ++p) all.push_back({topic, p});
   consumer.assign(all);
-  std::vector<std::string> values = take(consumer, 2000);
+  std::vector<std::string> values = pollValues(consumer, 2000);
   std::sort(values.begin(), values.end(), [](const auto& a, const auto& b) { return std::stoi(a) < std::stoi(b); });
   EXPECT_EQ(values, numbers(0, 2000));
 }

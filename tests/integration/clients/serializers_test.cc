@@ -28,7 +28,7 @@ namespace {
 struct Serializers : ClientTest {
   template <class K, class V>
   ConsumerRecord<K, V> firstRecordOf(const std::string& name) {
-    Consumer<K, V> consumer(reading(""));
+    Consumer<K, V> consumer(consumerConfig(""));
     consumer.assign({{name, 0}});
     const auto records = consumer.poll(kTestTimeout);
     if (records.empty()) throw std::runtime_error("no record in " + name);

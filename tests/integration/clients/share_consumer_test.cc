@@ -32,7 +32,7 @@ class ShareGroups : public ClientTest {
   /// Returns a topic with one batch.
   std::string queueOf(int records) {
     const std::string topic = makeTopic("queue");
-    fill(topic, records, 0, 0, config({{"linger.ms", "10000"}}));
+    produceNumbers(topic, records, 0, 0, config({{"linger.ms", "10000"}}));
     return topic;
   }
   /// Returns the records of the next poll that has any.
@@ -86,7 +86,7 @@ TEST_F(ShareGroups, MembersShareAPartitionAndClosingReleasesTheLastPoll) {
   EXPECT_EQ(deliveries(next(second)), (Lines{"2#1", "3#1"}));
   EXPECT_EQ(commit(second, topic), ErrorCode::None);
   first.close();
-  EXPECT_EQ(take(second, 2), numbers(0, 2));
+  EXPECT_EQ(pollValues(second, 2), numbers(0, 2));
 }
 
 TEST_F(ShareGroups, AnAcknowledgementFailsOnceTheLockHasExpired) {
@@ -117,7 +117,7 @@ TEST_F(ShareGroups, ReadsCommittedRecordsOfAllLeadersPastTheirMarkers) {
   }
   auto consumer = member(topic, {});
   consumer.setAcknowledgementCommitCallback([](const auto&, const Error& error) { EXPECT_FALSE(error) << error; });
-  EXPECT_EQ(take(consumer, 6), Lines(6, "kept"));
+  EXPECT_EQ(pollValues(consumer, 6), Lines(6, "kept"));
   eventually("the group has no lag", [&] {
     EXPECT_TRUE(consumer.poll(50ms).empty());
     const auto offsets = admin().listShareGroupOffsets({{group_, std::nullopt}}).values.at(group_).get();

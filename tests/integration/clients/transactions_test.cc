@@ -26,7 +26,7 @@ class ProducerTransactions : public ClientTest {
   std::vector<std::string> readAll(std::int32_t partition = 0, const char* isolation = "read_committed") {
     TextProducer plain(config());
     write(plain, "end", partition);
-    TextConsumer consumer(reading("", {{"isolation.level", isolation}}));
+    TextConsumer consumer(consumerConfig("", {{"isolation.level", isolation}}));
     consumer.assign({{topic_, partition}});
     std::vector<std::string> values;
     eventually("the last record is readable", [&] {
@@ -107,7 +107,7 @@ TEST_F(ProducerTransactions, AFailedRecordPreventsTheCommit) {
 
 TEST_F(ProducerTransactions, OffsetsAreUnstableUntilTheTransactionEnds) {
   const TopicPartition partition{topic_, 0};
-  TextConsumer consumer(reading(uniqueName("group"), {{"isolation.level", "read_committed"}}));
+  TextConsumer consumer(consumerConfig(uniqueName("group"), {{"isolation.level", "read_committed"}}));
   consumer.subscribe({topic_});
   awaitAssignment(consumer, 2);
   TextProducer producer = begin();

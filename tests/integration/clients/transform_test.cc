@@ -36,9 +36,9 @@ struct Transform : ClientTest {
     producer.abortTransaction();
   }
   std::vector<std::string> readOutput(std::size_t count) {
-    TextConsumer reader(reading("", {{"isolation.level", "read_committed"}}));
+    TextConsumer reader(consumerConfig("", {{"isolation.level", "read_committed"}}));
     reader.assign({{output, 0}});
-    return take(reader, count);
+    return pollValues(reader, count);
   }
   /// Returns options that end the loop once it has committed the input up to `end`.
   TransformOptions until(std::int64_t end) {
@@ -52,7 +52,7 @@ struct Transform : ClientTest {
   const std::string output = makeTopic("output");
   TextProducer producer{config({{"transactional.id", uniqueName("id")}, {"max.request.size", "1000"}})};
   Consumer<std::string, int> consumer =
-      numberConsumer(reading(uniqueName("g"), {{"isolation.level", "read_committed"}}));
+      numberConsumer(consumerConfig(uniqueName("g"), {{"isolation.level", "read_committed"}}));
   std::stop_source stop;
 };
 
@@ -120,7 +120,7 @@ TEST_F(Transform, GivesUpAfterMaxAttemptsAndEndsAtAWakeup) {
 
   TextConsumer automatic(config({{"group.id", "g"}, {"isolation.level", "read_committed"}}));
   EXPECT_THROW(consumeTransformProduce(automatic, producer, [](const auto&) {}), ConfigException);
-  TextConsumer uncommitted(reading("g"));
+  TextConsumer uncommitted(consumerConfig("g"));
   EXPECT_THROW(consumeTransformProduce(uncommitted, producer, [](const auto&) {}), ConfigException);
 }
 

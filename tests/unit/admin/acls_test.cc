@@ -22,9 +22,9 @@ TEST_F(NetworkAdminTest, CreateAclsMatchesResultsToTheValidDistinctAcls) {
   EXPECT_EQ(retry.request.creations.size(), 3U);
   retry.respond({.results = {{ErrorCode::ClusterAuthorizationFailed}, {ErrorCode::None}}});
   EXPECT_EQ(result.at(aclFor(Any)).error.context(), "Invalid ACL creation: Operation is ANY");
-  EXPECT_EQ(shown(result.at(aclFor(Write))), "CLUSTER_AUTHORIZATION_FAILED");
-  EXPECT_EQ(shown(result.at(aclFor(Read))), "ok");
-  EXPECT_EQ(shown(result.at(aclFor(Alter))), "UNKNOWN_SERVER_ERROR");
+  EXPECT_EQ(errorNameOrOk(result.at(aclFor(Write))), "CLUSTER_AUTHORIZATION_FAILED");
+  EXPECT_EQ(errorNameOrOk(result.at(aclFor(Read))), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at(aclFor(Alter))), "UNKNOWN_SERVER_ERROR");
 }
 
 TEST_F(NetworkAdminTest, DeleteAclsFailsAFilterIfOneOfItsAclsRemains) {
@@ -46,9 +46,9 @@ TEST_F(NetworkAdminTest, DeleteAclsFailsAFilterIfOneOfItsAclsRemains) {
                                                     .permissionType = 3});
   response.filterResults[1].matchingAcls.push_back({ErrorCode::KafkaStorageError});
   network().take<protocol::DeleteAclsRequest>().respond(response);
-  EXPECT_EQ(shown(result.at(aclFor(Unknown).toFilter())), "INVALID_REQUEST");
+  EXPECT_EQ(errorNameOrOk(result.at(aclFor(Unknown).toFilter())), "INVALID_REQUEST");
   EXPECT_EQ(result.at(aclFor(Any).toFilter()).value, std::vector{aclFor(Unknown)}) << "a newer broker's operation";
-  EXPECT_EQ(shown(result.at(aclFor(Read).toFilter())), "KAFKA_STORAGE_ERROR");
+  EXPECT_EQ(errorNameOrOk(result.at(aclFor(Read).toFilter())), "KAFKA_STORAGE_ERROR");
 }
 
 }  // namespace

@@ -59,7 +59,7 @@ class NetworkAdminTest : public ::testing::Test {
   MockNetworkClient& network() { return client_->network(); }
   void run() { client_->loop().runPosted(); }
   /// Answers the pending metadata request. By default there are brokers 1 and 2, and 2 is the controller.
-  void giveMetadata(std::vector<client::NodeId> ids = {1, 2}) {
+  void respondToMetadata(std::vector<client::NodeId> ids = {1, 2}) {
     run();
     protocol::MetadataResponse response;
     response.controllerId = ids.back();
@@ -72,7 +72,7 @@ class NetworkAdminTest : public ::testing::Test {
     network().find<protocol::MetadataRequest>().respond(response);
     run();
   }
-  void giveCoordinator(client::NodeId node) {
+  void respondToFindCoordinator(client::NodeId node) {
     run();
     protocol::FindCoordinatorResponse response;
     auto& coordinator = response.coordinators.emplace_back();
@@ -83,7 +83,7 @@ class NetworkAdminTest : public ::testing::Test {
     run();
   }
   template <class T>
-  static std::string shown(const Outcome<T>& outcome) {
+  static std::string errorNameOrOk(const Outcome<T>& outcome) {
     return outcome.error ? std::string(errorName(outcome.error.code())) : "ok";
   }
 

@@ -36,8 +36,8 @@ protocol::CreateTopicsResponse created(const std::string& name, ErrorCode code) 
 TEST_F(NetworkAdminTest, RetriesOnNewControllerAfterNotController) {
   std::string result;
   admin_->createTopics({{.name = "t"}}, {},
-                       [&](Outcomes<std::string, CreatedTopic> outcomes) { result = shown(outcomes.at("t")); });
-  giveMetadata({1, 2});
+                       [&](Outcomes<std::string, CreatedTopic> outcomes) { result = errorNameOrOk(outcomes.at("t")); });
+  respondToMetadata({1, 2});
   auto first = network().take<protocol::CreateTopicsRequest>();
   EXPECT_EQ(first.node, 2);
   EXPECT_EQ(first.request.topics[0].numPartitions, -1);
@@ -45,7 +45,7 @@ TEST_F(NetworkAdminTest, RetriesOnNewControllerAfterNotController) {
   EXPECT_EQ(result, "");
   client_->loop().advance(Millis(130));
   EXPECT_EQ(network().pending().size(), 1U);  // metadata comes first, regardless of back-off jitter
-  giveMetadata({2, 1});
+  respondToMetadata({2, 1});
   auto second = network().take<protocol::CreateTopicsRequest>();
   EXPECT_EQ(second.node, 1);
   second.respond(created("t", ErrorCode::None));
@@ -56,7 +56,7 @@ TEST_F(NetworkAdminTest, TopicErrorDoesNotAffectOtherTopics) {
   Outcomes<std::string, CreatedTopic> result;
   admin_->createTopics({{.name = "a"}, {.name = "b"}, {.name = "c"}}, {},
                        [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   auto response = created("a", ErrorCode::None);
   auto& failed = response.topics.emplace_back();
   failed.name = "b";
@@ -71,21 +71,21 @@ TEST_F(NetworkAdminTest, TopicErrorDoesNotAffectOtherTopics) {
 TEST_F(NetworkAdminTest, CreateTopicsUsesFirstOfDuplicateEntries) {
   Outcomes<std::string, CreatedTopic> made;
   admin_->createTopics({{.name = "x", .partitions = 3}, {.name = "x"}}, {}, [&](auto outcomes) { made = outcomes; });
-  giveMetadata();
+  respondToMetadata();
   auto create = network().take<protocol::CreateTopicsRequest>();
   ASSERT_EQ(create.request.topics.size(), 1U);
   EXPECT_EQ(create.request.topics[0].numPartitions, 3);
   create.respond(created("x", ErrorCode::None));
-  EXPECT_EQ(shown(made.at("x")), "ok");
+  EXPECT_EQ(errorNameOrOk(made.at("x")), "ok");
 }
 
 TEST_F(NetworkAdminTest, ARepeatedNameIsSentOnce) {
   const auto ignore = [](auto) {};
   admin_->deleteTopics({"x", "y", "x"}, {}, ignore);
-  giveMetadata();
+  respondToMetadata();
   EXPECT_EQ(network().take<protocol::DeleteTopicsRequest>().request.topics.size(), 2U);
   admin_->describeTopics({"x", "x"}, {}, ignore);
-  giveMetadata();
+  respondToMetadata();
   EXPECT_EQ(network().take<protocol::DescribeTopicPartitionsRequest>().request.topics.size(), 1U);
   admin_->describeTopicsById({"AAAAAAAAAAAAAAAAAAAAAQ", "AAAAAAAAAAAAAAAAAAAAAQ"}, {}, ignore);
   EXPECT_EQ(network().take<protocol::MetadataRequest>().request.topics.value().size(), 1U);
@@ -93,7 +93,7 @@ TEST_F(NetworkAdminTest, ARepeatedNameIsSentOnce) {
   EXPECT_EQ(network().take<protocol::DescribeConfigsRequest>().request.resources.size(), 1U);
   admin_->deleteConsumerGroups({"g", "g"}, {}, ignore);
   admin_->describeConsumerGroups({"g", "g"}, {}, ignore);
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   admin_->describeTransactions({"id", "id"}, {}, ignore);
   run();
   network().find<protocol::FindCoordinatorRequest>().respond({.nodeId = 1, .host = "host1", .port = 9});
@@ -106,9 +106,9 @@ TEST_F(NetworkAdminTest, AnInvalidTopicIdKeepsItsErrorWhenTheRequestFails) {
   Outcomes<std::string, TopicDescription> result;
   admin_->describeTopicsById({zero, "x", valid}, {}, [&](auto outcomes) { result = outcomes; });
   network().take<protocol::MetadataRequest>().fail(ErrorCode::UnsupportedVersion);
-  EXPECT_EQ(shown(result.at(zero)), "INVALID_TOPIC_EXCEPTION");
-  EXPECT_EQ(shown(result.at("x")), "ILLEGAL_ARGUMENT");
-  EXPECT_EQ(shown(result.at(valid)), "UNSUPPORTED_VERSION");
+  EXPECT_EQ(errorNameOrOk(result.at(zero)), "INVALID_TOPIC_EXCEPTION");
+  EXPECT_EQ(errorNameOrOk(result.at("x")), "ILLEGAL_ARGUMENT");
+  EXPECT_EQ(errorNameOrOk(result.at(valid)), "UNSUPPORTED_VERSION");
 }
 
 TEST_F(NetworkAdminTest, RefusesAnOptionThatAnotherWouldOverride) {
@@ -148,9 +148,9 @@ TEST_F(NetworkAdminTest, EveryStepHasTheCallsDeadlineAndTheFullRequestTimeout) {
         EXPECT_EQ(next.call->options().deadline, deadline);
       }
       if (key == protocol::ApiKey::Metadata)
-        giveMetadata({1});
+        respondToMetadata({1});
       else if (key == protocol::ApiKey::FindCoordinator)
-        giveCoordinator(1);
+        respondToFindCoordinator(1);
       else
         network().disconnect(next.node, next.channel, ErrorCode::UnsupportedVersion);  // starts the fallback, if any
       client_->loop().advance(Millis(10));
@@ -161,15 +161,16 @@ TEST_F(NetworkAdminTest, EveryStepHasTheCallsDeadlineAndTheFullRequestTimeout) {
 
 TEST_F(NetworkAdminTest, ALongCallIsSplitIntoRequestsThatEndBeforeTheRequestTimeout) {
   std::string result;
-  admin_->createTopics({{.name = "t"}}, {.timeout = Millis(40'000)}, [&](auto all) { result = shown(all.at("t")); });
-  giveMetadata();
+  admin_->createTopics({{.name = "t"}}, {.timeout = Millis(40'000)},
+                       [&](auto all) { result = errorNameOrOk(all.at("t")); });
+  respondToMetadata();
   auto first = network().take<protocol::CreateTopicsRequest>();
   EXPECT_EQ(first.request.timeoutMs, 27'000);
   EXPECT_TRUE(first.options().mayBeHeld);
   client_->loop().advance(Millis(27'000));
   first.respond(created("t", ErrorCode::RequestTimedOut));
   client_->loop().advance(Millis(130));
-  giveMetadata();
+  respondToMetadata();
   auto second = network().take<protocol::CreateTopicsRequest>();
   EXPECT_EQ(second.request.timeoutMs, 12'870);
   second.respond(created("t", ErrorCode::RequestTimedOut));  // final, because the broker had time left
@@ -180,7 +181,7 @@ TEST_F(NetworkAdminTest, CreatePartitionsForwardsValidateOnly) {
   for (const bool validateOnly : {false, true}) {
     connect(false);
     admin_->createPartitions({{"t", {.totalCount = 4}}}, {.validateOnly = validateOnly}, [](auto) {});
-    giveMetadata();
+    respondToMetadata();
     auto sent = network().take<protocol::CreatePartitionsRequest>();
     EXPECT_EQ(sent.request.validateOnly, validateOnly);
     sent.respond({});
@@ -202,57 +203,57 @@ TEST_F(NetworkAdminTest, RejectsNegativeOffsetBeforeCommittingAnything) {
 TEST_F(NetworkAdminTest, RetriesOnlyThrottledTopics) {
   Outcomes<std::string, CreatedTopic> result;
   admin_->createTopics({{.name = "a"}, {.name = "b"}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   auto response = created("a", ErrorCode::None);
   response.topics.push_back(created("b", ErrorCode::ThrottlingQuotaExceeded).topics[0]);
   network().take<protocol::CreateTopicsRequest>().respond(response);
   EXPECT_TRUE(result.empty());
   client_->loop().advance(Millis(130));
-  giveMetadata();
+  respondToMetadata();
   auto second = network().take<protocol::CreateTopicsRequest>();
   ASSERT_EQ(second.request.topics.size(), 1U);
   EXPECT_EQ(second.request.topics[0].name, "b");
   second.respond(created("b", ErrorCode::None));
-  EXPECT_EQ(shown(result.at("a")), "ok");
-  EXPECT_EQ(shown(result.at("b")), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at("b")), "ok");
 }
 
 TEST_F(NetworkAdminTest, ReportsQuotaErrorForTopicsStillThrottledAtDeadline) {
   Outcomes<std::string, CreatedTopic> result;
   admin_->createTopics({{.name = "a"}, {.name = "b"}}, {.timeout = Millis(50)},
                        [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   auto response = created("a", ErrorCode::None);
   response.topics.push_back(created("b", ErrorCode::ThrottlingQuotaExceeded).topics[0]);
   network().take<protocol::CreateTopicsRequest>().respond(response);
-  EXPECT_EQ(shown(result.at("a")), "ok");
-  EXPECT_EQ(shown(result.at("b")), "THROTTLING_QUOTA_EXCEEDED");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at("b")), "THROTTLING_QUOTA_EXCEEDED");
 }
 
 TEST_F(NetworkAdminTest, ReportsQuotaErrorIfTheRetryTimesOut) {
   Outcomes<std::string, CreatedTopic> result;
   admin_->createTopics({{.name = "a"}}, {.timeout = Millis(200)}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   network().take<protocol::CreateTopicsRequest>().respond(created("a", ErrorCode::ThrottlingQuotaExceeded));
   ASSERT_TRUE(result.empty());
   client_->loop().advance(Millis(1000));  // the throttled connection sends nothing
-  EXPECT_EQ(shown(result.at("a")), "THROTTLING_QUOTA_EXCEEDED");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "THROTTLING_QUOTA_EXCEEDED");
 }
 
 TEST_F(NetworkAdminTest, ReportsQuotaErrorAtOnceWithoutRetryOnQuotaViolation) {
   Outcomes<std::string, CreatedTopic> result;
   admin_->createTopics({{.name = "a"}}, {.retryOnQuotaViolation = false},
                        [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   network().take<protocol::CreateTopicsRequest>().respond(created("a", ErrorCode::ThrottlingQuotaExceeded));
-  EXPECT_EQ(shown(result.at("a")), "THROTTLING_QUOTA_EXCEEDED");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "THROTTLING_QUOTA_EXCEEDED");
 }
 
 TEST_F(NetworkAdminTest, DefaultPartitionsAndReplicationRequireCreateTopicsV4) {
   std::string result;
   network().setVersion(2, protocol::ApiKey::CreateTopics, 3);
-  admin_->createTopics({{.name = "t"}}, {}, [&](auto outcomes) { result = shown(outcomes.at("t")); });
-  giveMetadata();
+  admin_->createTopics({{.name = "t"}}, {}, [&](auto outcomes) { result = errorNameOrOk(outcomes.at("t")); });
+  respondToMetadata();
   ASSERT_EQ(network().pending().size(), 1U);
   auto& call = dynamic_cast<client::TypedCall<protocol::CreateTopicsRequest>&>(*network().pending().front().call);
   EXPECT_EQ(call.request(3).error().code(), ErrorCode::UnsupportedVersion);
@@ -305,7 +306,7 @@ protocol::DescribeTopicPartitionsResponse page(const std::string& topic, std::ve
 TEST_F(NetworkAdminTest, DescribesTopicsPageByPage) {
   Outcomes<std::string, TopicDescription> result;
   admin_->describeTopics({"b", "a", "c"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   auto first = network().take<protocol::DescribeTopicPartitionsRequest>();
   EXPECT_EQ(first.request.topics.size(), 3U);
   auto response = page("a", {0});
@@ -326,14 +327,14 @@ TEST_F(NetworkAdminTest, DescribesTopicsPageByPage) {
   EXPECT_EQ(result.at("b").value.partitions[2].leader->host, "host1");
   EXPECT_EQ(result.at("b").value.partitions[2].replicas[1].id,
             9);  // broker 9 is not in the metadata, so only its id is known
-  EXPECT_EQ(shown(result.at("c")), "UNKNOWN_TOPIC_OR_PARTITION");
+  EXPECT_EQ(errorNameOrOk(result.at("c")), "UNKNOWN_TOPIC_OR_PARTITION");
 }
 
 TEST_F(NetworkAdminTest, DescribeTopicsKnowsABrokerThatJoinedSinceTheLastCall) {
   for (const auto& brokers : {std::vector{2}, std::vector{1, 2}}) {
     std::string host = "no result";
     admin_->describeTopics({"a"}, {}, [&](auto outcomes) { host = outcomes.at("a").value.partitions[0].leader->host; });
-    giveMetadata(brokers);
+    respondToMetadata(brokers);
     network().take<protocol::DescribeTopicPartitionsRequest>().respond(page("a", {0}));
     EXPECT_EQ(host, brokers.size() == 1 ? "" : "host1");
   }
@@ -342,20 +343,20 @@ TEST_F(NetworkAdminTest, DescribeTopicsKnowsABrokerThatJoinedSinceTheLastCall) {
 TEST_F(NetworkAdminTest, FailsIfCursorDoesNotAdvance) {
   Outcomes<std::string, TopicDescription> result;
   admin_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   auto response = page("a", {0});
   response.nextCursor = decltype(response.nextCursor)::value_type();
   response.nextCursor->topicName = "a";
   response.nextCursor->partitionIndex = 1;
   network().take<protocol::DescribeTopicPartitionsRequest>().respond(response);
   network().take<protocol::DescribeTopicPartitionsRequest>().respond(response);
-  EXPECT_EQ(shown(result.at("a")), "MALFORMED_RESPONSE");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "MALFORMED_RESPONSE");
 }
 
 TEST_F(NetworkAdminTest, DescribeTopicsFallsBackToMetadataOnOldBrokers) {
   Outcomes<std::string, TopicDescription> result;
   admin_->describeTopics({"a"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   network().take<protocol::DescribeTopicPartitionsRequest>().fail(ErrorCode::UnsupportedVersion);
   auto request = network().take<protocol::MetadataRequest>();
   EXPECT_FALSE(request.request.allowAutoTopicCreation);
@@ -364,14 +365,14 @@ TEST_F(NetworkAdminTest, DescribeTopicsFallsBackToMetadataOnOldBrokers) {
   topic.name = "a";
   topic.partitions.emplace_back().leaderId = -1;
   request.respond(response);
-  ASSERT_EQ(shown(result.at("a")), "ok");
+  ASSERT_EQ(errorNameOrOk(result.at("a")), "ok");
   EXPECT_EQ(result.at("a").value.partitions[0].leader, std::nullopt);
 }
 
 TEST_F(NetworkAdminTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   Outcome<std::vector<GroupListing>> result{ErrorCode::UnknownServerError, {}};
   admin_->listGroups({.groupStates = {"stable"}}, [&](auto outcome) { result = std::move(outcome); });
-  giveMetadata();
+  respondToMetadata();
   const auto responseOf = [](const std::string& id, const std::string& state) {
     protocol::ListGroupsResponse response;
     auto& group = response.groups.emplace_back();
@@ -388,7 +389,7 @@ TEST_F(NetworkAdminTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
   ASSERT_EQ(result.value.size(), 1U);
   EXPECT_EQ(result.value[0].groupId, "g1");
   admin_->listGroups({}, [&](auto outcome) { result = std::move(outcome); });
-  giveMetadata();
+  respondToMetadata();
   network().take<protocol::ListGroupsRequest>().respond(responseOf("g1", "Stable"));
   network().take<protocol::ListGroupsRequest>().fail(ErrorCode::ClusterAuthorizationFailed);
   EXPECT_EQ(result.error.code(), ErrorCode::ClusterAuthorizationFailed);
@@ -398,16 +399,16 @@ TEST_F(NetworkAdminTest, ListGroupsQueriesEveryBrokerAndFailsIfAnyFails) {
 TEST_F(NetworkAdminTest, DescribesClassicGroupAfterCoordinatorMoves) {
   Outcomes<std::string, ConsumerGroupDescription> result;
   admin_->describeConsumerGroups({"g"}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   protocol::ConsumerGroupDescribeResponse notHere;
   notHere.groups.emplace_back().errorCode = ErrorCode::GroupIdNotFound;
   network().take<protocol::ConsumerGroupDescribeRequest>().respond(notHere);
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   protocol::DescribeGroupsResponse moved;
   moved.groups.emplace_back().errorCode = ErrorCode::NotCoordinator;
   network().take<protocol::DescribeGroupsRequest>().respond(moved);
   client_->loop().advance(Millis(130));
-  giveCoordinator(2);
+  respondToFindCoordinator(2);
   auto request = network().take<protocol::DescribeGroupsRequest>();
   EXPECT_EQ(request.node, 2);
   protocol::ConsumerProtocolAssignment assignment;
@@ -426,7 +427,7 @@ TEST_F(NetworkAdminTest, DescribesClassicGroupAfterCoordinatorMoves) {
   auto& odd = group.members.emplace_back();
   odd.memberAssignment = Buffer::copyOf("not an assignment");
   request.respond(response);
-  ASSERT_EQ(shown(result.at("g")), "ok");
+  ASSERT_EQ(errorNameOrOk(result.at("g")), "ok");
   const auto& described = result.at("g").value;
   EXPECT_EQ(described.coordinator.id, 2);
   EXPECT_EQ(described.members[0].assignment, (TopicPartitions{{"t", 1}, {"t", 4}}));
@@ -437,14 +438,14 @@ TEST_F(NetworkAdminTest, RemovesAllMembersByInstanceIdOrMemberIdWithAShortenedRe
   Outcome<Nothing> result;
   const std::string fits(254, 'x');
   admin_->removeAllMembersFromConsumerGroup("g", {.reason = fits + "\u00e9"}, [&](auto outcome) { result = outcome; });
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   protocol::ConsumerGroupDescribeResponse described;
   described.groups.emplace_back().members = {{.memberId = "m1"}, {.memberId = "m2", .instanceId = "static"}};
   network().take<protocol::ConsumerGroupDescribeRequest>().respond(described);
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   network().take<protocol::LeaveGroupRequest>().respond({.errorCode = ErrorCode::NotCoordinator});
   client_->loop().advance(Millis(130));
-  giveCoordinator(2);
+  respondToFindCoordinator(2);
   auto leave = network().take<protocol::LeaveGroupRequest>();
   ASSERT_EQ(leave.request.members.size(), 2U);
   EXPECT_EQ(leave.request.members[0].memberId, "m1");
@@ -452,13 +453,13 @@ TEST_F(NetworkAdminTest, RemovesAllMembersByInstanceIdOrMemberIdWithAShortenedRe
   EXPECT_EQ(leave.request.members[1].memberId, "");
   EXPECT_EQ(leave.request.members[1].groupInstanceId, "static");
   leave.respond({.members = {{.memberId = "m1"}}});
-  EXPECT_EQ(shown(result), "UNKNOWN_SERVER_ERROR") << "the response omits a member";
+  EXPECT_EQ(errorNameOrOk(result), "UNKNOWN_SERVER_ERROR") << "the response omits a member";
 }
 
 TEST_F(NetworkAdminTest, TreatsZeroAsValidOffsetAndEpochAndMinusOneAsAbsent) {
   Outcomes<std::string, OffsetMap> result;
   admin_->listConsumerGroupOffsets({{"g", std::nullopt}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   protocol::OffsetFetchResponse response;
   auto& topic = response.groups.emplace_back().topics.emplace_back();
   topic.name = "t";
@@ -467,7 +468,7 @@ TEST_F(NetworkAdminTest, TreatsZeroAsValidOffsetAndEpochAndMinusOneAsAbsent) {
                       {.partitionIndex = 2, .committedOffset = -1, .committedLeaderEpoch = -1},
                       {.partitionIndex = 3, .errorCode = ErrorCode::UnknownTopicOrPartition}};
   network().take<protocol::OffsetFetchRequest>().respond(response);
-  EXPECT_EQ(shown(result.at("g")), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at("g")), "ok");
   EXPECT_EQ(result.at("g").value, (OffsetMap{{{"t", 0}, {.offset = 0, .leaderEpoch = 0}}, {{"t", 1}, {.offset = 1}}}));
 }
 
@@ -483,7 +484,7 @@ TEST_F(NetworkAdminTest, ListOffsetsRetriesLostMetadataAndListOffsetsResponses) 
     client_->loop().advance(Millis(130));
     while (auto pending = network().find<protocol::MetadataRequest>()) pending.respond(leaders);
     network().take<protocol::ListOffsetsRequest>().fail(loss);
-    ASSERT_EQ(shown(*result), "ok");
+    ASSERT_EQ(errorNameOrOk(*result), "ok");
     client_->loop().advance(Millis(130));
     while (auto pending = network().find<protocol::MetadataRequest>()) pending.respond(leaders);
     network().take<protocol::ListOffsetsRequest>().respond({.topics = {{.name = "t", .partitions = {{.offset = 42}}}}});
@@ -552,7 +553,7 @@ TEST_F(NetworkAdminTest, EachCallLooksUpItsCoordinatorAndOmitsDeniedTopics) {
   for (const client::NodeId coordinator : {1, 2}) {
     Outcomes<std::string, OffsetMap> result;
     admin_->listConsumerGroupOffsets({{"g", std::nullopt}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
-    giveCoordinator(coordinator);
+    respondToFindCoordinator(coordinator);
     protocol::OffsetFetchResponse response;
     response.groups.emplace_back().topics = {
         {.name = "a", .partitions = {{.errorCode = ErrorCode::TopicAuthorizationFailed}}},
@@ -567,9 +568,9 @@ TEST_F(NetworkAdminTest, EachCallLooksUpItsCoordinatorAndOmitsDeniedTopics) {
 TEST_F(NetworkAdminTest, AlteringOffsetsIsRetriedWhileTheGroupRebalances) {
   const auto result = std::make_shared<std::string>();
   admin_->alterConsumerGroupOffsets("g", {{{"t", 0}, {1}}}, {},
-                                    [result](auto all) { *result = shown(all.at({"t", 0})); });
+                                    [result](auto all) { *result = errorNameOrOk(all.at({"t", 0})); });
   for (const ErrorCode code : {ErrorCode::RebalanceInProgress, ErrorCode::None}) {
-    giveCoordinator(1);
+    respondToFindCoordinator(1);
     network().take<protocol::OffsetCommitRequest>().respond(
         {.topics = {{.name = "t", .partitions = {{.errorCode = code}}}}});
     client_->loop().advance(Millis(130));
@@ -599,12 +600,12 @@ TEST_F(NetworkAdminTest, AnUnsentOrThrottledAttemptUsesNoRetry) {
   connect(false, /*retries=*/0);
   const auto error = std::make_shared<Error>();
   admin_->createTopics({{.name = "a"}}, {.timeout = Millis(1100)}, [error](auto all) { *error = all.at("a").error; });
-  giveMetadata();
+  respondToMetadata();
   network().disconnect(2, client::Channel::General, ErrorCode::NetworkException);
   auto throttled = created("a", ErrorCode::ThrottlingQuotaExceeded);
   for (const int time : {700, 200}) {
     client_->loop().advance(Millis(500));
-    giveMetadata();
+    respondToMetadata();
     throttled.throttleTimeMs = time;
     network().take<protocol::CreateTopicsRequest>().respond(throttled);
   }

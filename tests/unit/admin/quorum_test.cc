@@ -44,7 +44,7 @@ TEST_F(NetworkAdminTest, DescribeQuorumRetriesUntilLeaderResponds) {
   first.respond(quorumOfTwo(ErrorCode::NotLeaderOrFollower));
   client_->loop().advance(Millis(130));
   network().take<protocol::DescribeQuorumRequest>().respond(quorumOfTwo());
-  EXPECT_EQ(shown(result), "ok");
+  EXPECT_EQ(errorNameOrOk(result), "ok");
   const QuorumInfo& quorum = result.value;
   EXPECT_EQ(quorum.leaderId, 3);
   EXPECT_EQ(quorum.leaderEpoch, 7);
@@ -63,7 +63,7 @@ TEST_F(NetworkAdminTest, DescribeQuorumFailsOnEmptyResponse) {
   admin_->describeMetadataQuorum({}, [&](auto outcome) { result = std::move(outcome); });
   run();
   network().take<protocol::DescribeQuorumRequest>().respond({});
-  EXPECT_EQ(shown(result), "UNKNOWN_SERVER_ERROR");
+  EXPECT_EQ(errorNameOrOk(result), "UNKNOWN_SERVER_ERROR");
 }
 
 TEST_F(NetworkAdminTest, AddVoterDoesNotRetryAndReportsBrokerMessage) {
@@ -90,15 +90,15 @@ TEST_F(NetworkAdminTest, AddVoterDoesNotRetryAndReportsBrokerMessage) {
 TEST_F(NetworkAdminTest, RejectsInvalidDirectoryIdBeforeSending) {
   std::string added;
   std::string removed;
-  admin_->addRaftVoter(5, "x", {}, {}, [&](auto outcome) { added = shown(outcome); });
-  admin_->removeRaftVoter(5, "x", {}, [&](auto outcome) { removed = shown(outcome); });
+  admin_->addRaftVoter(5, "x", {}, {}, [&](auto outcome) { added = errorNameOrOk(outcome); });
+  admin_->removeRaftVoter(5, "x", {}, [&](auto outcome) { removed = errorNameOrOk(outcome); });
   EXPECT_EQ(added, "ILLEGAL_ARGUMENT");
   EXPECT_EQ(removed, "ILLEGAL_ARGUMENT");
 }
 
 TEST_F(NetworkAdminTest, UnregisterBrokerRetriesOnlyAfterTimeout) {
   std::string result;
-  admin_->unregisterBroker(8, {}, [&](auto outcome) { result = shown(outcome); });
+  admin_->unregisterBroker(8, {}, [&](auto outcome) { result = errorNameOrOk(outcome); });
   run();
   auto first = network().take<protocol::UnregisterBrokerRequest>();
   EXPECT_EQ(first.request.brokerId, 8);
@@ -131,7 +131,7 @@ TEST_F(NetworkAdminTest, UpdateFeaturesGoesToControllerAndFailsAsAWhole) {
   Outcomes<std::string, detail::Nothing> result;
   const std::map<std::string, FeatureUpdate> updates{{"a", {1}}, {"b", {0, FeatureUpdate::UpgradeType::SafeDowngrade}}};
   admin_->updateFeatures(updates, {.validateOnly = true}, [&](auto outcomes) { result = outcomes; });
-  giveMetadata({1, 2});
+  respondToMetadata({1, 2});
   auto call = network().take<protocol::UpdateFeaturesRequest>();
   EXPECT_EQ(call.node, 2);
   EXPECT_TRUE(call.request.validateOnly);
@@ -142,33 +142,33 @@ TEST_F(NetworkAdminTest, UpdateFeaturesGoesToControllerAndFailsAsAWhole) {
   response.errorMessage = "a goes to 0 only";
   call.respond(response);
   EXPECT_EQ(result.at("a").error.context(), "a goes to 0 only");
-  EXPECT_EQ(shown(result.at("b")), "INVALID_UPDATE_VERSION");
+  EXPECT_EQ(errorNameOrOk(result.at("b")), "INVALID_UPDATE_VERSION");
 }
 
 TEST_F(NetworkAdminTest, UpdateFeaturesReportsPerFeatureResultsFromOldController) {
   Outcomes<std::string, detail::Nothing> result;
   admin_->updateFeatures({{"a", {1}}, {"b", {1}}, {"c", {1}}}, {}, [&](auto outcomes) { result = outcomes; });
-  giveMetadata();
+  respondToMetadata();
   protocol::UpdateFeaturesResponse response;
   response.results.push_back({"a", ErrorCode::None, {}});
   response.results.push_back({"b", ErrorCode::FeatureUpdateFailed, {}});
   network().take<protocol::UpdateFeaturesRequest>().respond(response);
-  EXPECT_EQ(shown(result.at("a")), "ok");
-  EXPECT_EQ(shown(result.at("b")), "FEATURE_UPDATE_FAILED");
-  EXPECT_EQ(shown(result.at("c")), "UNKNOWN_SERVER_ERROR");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at("b")), "FEATURE_UPDATE_FAILED");
+  EXPECT_EQ(errorNameOrOk(result.at("c")), "UNKNOWN_SERVER_ERROR");
 }
 
 TEST_F(NetworkAdminTest, RejectsFeatureUpgradeToLevelZero) {
   Outcomes<std::string, detail::Nothing> result;
   admin_->updateFeatures({{"a", {0}}, {"b", {1}}}, {}, [&](auto outcomes) { result = outcomes; });
-  EXPECT_EQ(shown(result.at("a")), "ILLEGAL_ARGUMENT");
-  EXPECT_EQ(shown(result.at("b")), "ILLEGAL_ARGUMENT");
+  EXPECT_EQ(errorNameOrOk(result.at("a")), "ILLEGAL_ARGUMENT");
+  EXPECT_EQ(errorNameOrOk(result.at("b")), "ILLEGAL_ARGUMENT");
 }
 
 TEST_F(NetworkAdminTest, FailsImmediatelyIfBootstrapControllerIsABroker) {
   connect(true);
   std::string result;
-  admin_->describeMetadataQuorum({}, [&](auto outcome) { result = shown(outcome); });
+  admin_->describeMetadataQuorum({}, [&](auto outcome) { result = errorNameOrOk(outcome); });
   run();
   protocol::DescribeClusterResponse refusal;
   refusal.errorCode = ErrorCode::MismatchedEndpointType;
@@ -181,7 +181,7 @@ TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
   connect(true);
   std::string quorum;
   std::string topics;
-  admin_->describeMetadataQuorum({}, [&](auto outcome) { quorum = shown(outcome); });
+  admin_->describeMetadataQuorum({}, [&](auto outcome) { quorum = errorNameOrOk(outcome); });
   run();
   auto metadata = network().take<protocol::DescribeClusterRequest>();
   EXPECT_EQ(metadata.request.endpointType, 2);
@@ -199,7 +199,7 @@ TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
   EXPECT_EQ(call.node, 3);
   call.respond(quorumOfTwo());
   EXPECT_EQ(quorum, "ok");
-  admin_->listTopics({}, [&](auto outcome) { topics = shown(outcome); });
+  admin_->listTopics({}, [&](auto outcome) { topics = errorNameOrOk(outcome); });
   run();
   EXPECT_EQ(topics, "UNSUPPORTED_ENDPOINT_TYPE");
 }
@@ -207,7 +207,8 @@ TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
 TEST_F(NetworkAdminTest, AVoterChangeLooksForTheNewControllerAndReportsADenial) {
   connect(true);
   const auto result = std::make_shared<std::string>();
-  admin_->removeRaftVoter(5, "JEXY6aqzQY-32P5TStzaFg", {}, [result](auto outcome) { *result = shown(outcome); });
+  admin_->removeRaftVoter(5, "JEXY6aqzQY-32P5TStzaFg", {},
+                          [result](auto outcome) { *result = errorNameOrOk(outcome); });
   run();
   network().take<protocol::DescribeClusterRequest>().respond(
       {.controllerId = 1, .brokers = {{.brokerId = 1, .host = "h", .port = 1}}});

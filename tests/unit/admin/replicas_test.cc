@@ -15,12 +15,12 @@ class AdminReplicasTest : public NetworkAdminTest {
   /// Answers NOT_CONTROLLER from node 2 and returns the second attempt, which must go to node 1.
   template <class Request>
   auto afterControllerChange() {
-    giveMetadata({1, 2});
+    respondToMetadata({1, 2});
     typename Request::Response refusal;
     refusal.errorCode = ErrorCode::NotController;
     network().take<Request>().respond(refusal);
     client_->loop().advance(Millis(130));
-    giveMetadata({2, 1});
+    respondToMetadata({2, 1});
     auto call = network().take<Request>();
     EXPECT_EQ(call.node, 1);
     return call;
@@ -28,7 +28,7 @@ class AdminReplicasTest : public NetworkAdminTest {
   /// Returns a callback that lists the outcomes in the order of their keys.
   auto summarize() {
     return [this](const auto& outcomes) {
-      for (const auto& entry : outcomes) summary_ += shown(entry.second) + " ";
+      for (const auto& entry : outcomes) summary_ += errorNameOrOk(entry.second) + " ";
     };
   }
   std::string summary_;
@@ -67,7 +67,7 @@ TEST_F(AdminReplicasTest, AReassignmentFollowsTheControllerAndReportsEachPartiti
 
 TEST_F(AdminReplicasTest, DescribeLogDirsQueriesEachBrokerOnce) {
   admin_->describeLogDirs({2, 1, 2, -1}, {}, summarize());
-  giveMetadata();
+  respondToMetadata();
   protocol::DescribeLogDirsResponse response;
   network().take<protocol::DescribeLogDirsRequest>().respond(response);  // this is how old brokers reject the request
   response.results.push_back({ErrorCode::KafkaStorageError, "/offline"});
@@ -78,7 +78,7 @@ TEST_F(AdminReplicasTest, DescribeLogDirsQueriesEachBrokerOnce) {
 TEST_F(AdminReplicasTest, ReportsCurrentAndFutureLogDirOfMovingReplica) {
   ReplicaLogDirInfo info;
   admin_->describeReplicaLogDirs({{"t", 0, 2}}, {}, [&](auto outcomes) { info = outcomes.at({"t", 0, 2}).value; });
-  giveMetadata();
+  respondToMetadata();
   protocol::DescribeLogDirsResponse response;
   response.results = {{ErrorCode::None, "/new"}, {ErrorCode::None, "/old"}, {ErrorCode::KafkaStorageError, "/offline"}};
   response.results[0].topics.push_back(
@@ -93,7 +93,7 @@ TEST_F(AdminReplicasTest, ReportsCurrentAndFutureLogDirOfMovingReplica) {
 
 TEST_F(AdminReplicasTest, AlterReplicaLogDirsFailureAffectsOnlyThatBroker) {
   admin_->alterReplicaLogDirs({{{"t", 0, 1}, "/a"}, {{"t", 0, 2}, "/b"}}, {}, summarize());
-  giveMetadata();
+  respondToMetadata();
   auto first = network().take<protocol::AlterReplicaLogDirsRequest>();
   EXPECT_EQ(first.request.dirs.at(0).path, "/a");
   protocol::AlterReplicaLogDirsResponse response;
@@ -107,7 +107,7 @@ TEST_F(AdminReplicasTest, SendsBrokerConfigChangeToThatBroker) {
   using Type = ConfigResource::Type;
   admin_->incrementalAlterConfigs({{{Type::Topic, "t"}, {}}, {{Type::Broker, "2"}, {}}, {{Type::Broker, "x"}, {}}}, {},
                                   summarize());
-  giveMetadata();
+  respondToMetadata();
   for (const NodeId node : {client::kAnyNode, 2}) {
     auto call = network().take<protocol::IncrementalAlterConfigsRequest>();
     EXPECT_EQ(call.node, node);

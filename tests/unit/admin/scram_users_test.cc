@@ -19,7 +19,7 @@ TEST_F(NetworkAdminTest, AlterUsersSendsOnlyTheHashesOfValidUsers) {
        UserScramCredentialUpsertion{"empty", {kSha256}, ""},
        UserScramCredentialUpsertion{"slow", {kSha256, INT32_MAX}, "password"}, UserScramCredentialDeletion{"unknown"}},
       {}, [&](auto outcomes) { result = std::move(outcomes); });
-  giveMetadata();
+  respondToMetadata();
   auto call = network().take<protocol::AlterUserScramCredentialsRequest>();
   EXPECT_TRUE(call.request.deletions.empty()) << "a rejected replacement must not delete the old credential";
   const auto sent = call.request.upsertions;
@@ -28,10 +28,10 @@ TEST_F(NetworkAdminTest, AlterUsersSendsOnlyTheHashesOfValidUsers) {
   EXPECT_EQ(toBase64(sent[0].saltedPassword.text()), "xeR41ZKIyEGqUw22hFxMjZYok6ABzk4RpJY4c6qYE0o=");
   EXPECT_NE(sent[1].salt.text(), sent[2].salt.text());
   call.respond({.results = {{"ann"}}});
-  EXPECT_EQ(shown(result.at("ann")), "ok");
+  EXPECT_EQ(errorNameOrOk(result.at("ann")), "ok");
   EXPECT_EQ(result.at("empty").error.context(), "Password must not be empty");
   EXPECT_EQ(result.at("slow").error.context(), "Too many iterations");
-  EXPECT_EQ(shown(result.at("unknown")), "UNSUPPORTED_SASL_MECHANISM");
+  EXPECT_EQ(errorNameOrOk(result.at("unknown")), "UNSUPPORTED_SASL_MECHANISM");
 }
 
 TEST_F(NetworkAdminTest, DescribeUsersReturnsNoCredentialsForAMissingUser) {

@@ -8,13 +8,13 @@ TEST_F(NetworkAdminTest, ShareOffsetsFollowTheCoordinatorAndKeepEachPartitionsEr
   using Request = protocol::DescribeShareGroupOffsetsRequest;
   ShareGroupOffsets offsets;
   admin_->listShareGroupOffsets({{"g", std::nullopt}}, {}, [&](const auto& all) { offsets = all.at("g").value; });
-  giveCoordinator(1);
+  respondToFindCoordinator(1);
   Request::Response response;
   auto& group = response.groups.emplace_back();
   group.errorCode = ErrorCode::NotCoordinator;
   network().take<Request>().respond(response);
   client_->loop().advance(Millis(130));
-  giveCoordinator(2);
+  respondToFindCoordinator(2);
   group.errorCode = ErrorCode::None;
   group.topics.push_back({"t",
                           {},

@@ -31,8 +31,8 @@ class AdminTransactionsTest : public NetworkAdminTest {
 };
 
 TEST_F(AdminTransactionsTest, ListTransactionsFailsIfAnyBrokerFails) {
-  admin_->listTransactions({}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
-  giveMetadata({1, 2});
+  admin_->listTransactions({}, {}, [&](const auto& outcome) { result_ = errorNameOrOk(outcome); });
+  respondToMetadata({1, 2});
   respondOn<protocol::ListTransactionsRequest>(1, {.transactionStates = {{"id", 7, "Ongoing"}}});
   EXPECT_EQ(result_, "pending");
   respondOn<protocol::ListTransactionsRequest>(2, {.errorCode = ErrorCode::UnknownServerError});
@@ -40,18 +40,18 @@ TEST_F(AdminTransactionsTest, ListTransactionsFailsIfAnyBrokerFails) {
 }
 
 TEST_F(AdminTransactionsTest, FencingFollowsTheCoordinatorAndWaitsForTheAbort) {
-  admin_->fenceProducers({"id", "id"}, {}, [&](const auto& outcomes) { result_ = shown(outcomes.at("id")); });
-  giveCoordinator(1);
+  admin_->fenceProducers({"id", "id"}, {}, [&](const auto& outcomes) { result_ = errorNameOrOk(outcomes.at("id")); });
+  respondToFindCoordinator(1);
   respondOn<protocol::InitProducerIdRequest>(1, {.errorCode = ErrorCode::NotCoordinator});
-  giveCoordinator(2);
+  respondToFindCoordinator(2);
   respondOn<protocol::InitProducerIdRequest>(2, {.errorCode = ErrorCode::ConcurrentTransactions});
-  giveCoordinator(2);
+  respondToFindCoordinator(2);
   respondOn<protocol::InitProducerIdRequest>(2, {.producerId = 7});
   EXPECT_EQ(result_, "ok");
 }
 
 TEST_F(AdminTransactionsTest, AnAbortFollowsTheLeader) {
-  admin_->abortTransaction({{"t", 0}, 7, 0}, {}, [&](const auto& outcome) { result_ = shown(outcome); });
+  admin_->abortTransaction({{"t", 0}, 7, 0}, {}, [&](const auto& outcome) { result_ = errorNameOrOk(outcome); });
   for (const NodeId leader : {1, 2}) {
     giveLeader(leader);
     protocol::WriteTxnMarkersResponse response;
@@ -63,7 +63,8 @@ TEST_F(AdminTransactionsTest, AnAbortFollowsTheLeader) {
 }
 
 TEST_F(AdminTransactionsTest, DescribeProducersFailsImmediatelyIfChosenBrokerLacksReplica) {
-  admin_->describeProducers({{"t", 0}}, {.nodeId = 2}, [&](const auto& all) { result_ = shown(all.at({"t", 0})); });
+  admin_->describeProducers({{"t", 0}}, {.nodeId = 2},
+                            [&](const auto& all) { result_ = errorNameOrOk(all.at({"t", 0})); });
   giveLeader(1);
   protocol::DescribeProducersResponse response;
   response.topics.push_back({"t", {{0, ErrorCode::NotLeaderOrFollower}}});

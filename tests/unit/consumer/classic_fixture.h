@@ -54,7 +54,7 @@ class ClassicMembershipTest : public ::testing::Test {
   }
   void allowJoin() { member_->allowJoin({.topics = topics_}, now_); }
   /// Acknowledges the last event that asks for it.
-  void release() {
+  void acknowledgeLastEvent() {
     applicationPolls_ = false;
     (void)poll();
     applicationPolls_ = true;
@@ -78,7 +78,7 @@ class ClassicMembershipTest : public ::testing::Test {
   }
   /// Returns the request of this type that poll() wants to send. Fails the test if there is none.
   template <class Request>
-  Request expect() {
+  Request expectRequest() {
     for (GroupRequest& request : poll().requests) {
       if (auto* body = std::get_if<Request>(&request.body)) {
         token_ = request.ticket;
@@ -95,7 +95,8 @@ class ClassicMembershipTest : public ::testing::Test {
     response.errorCode = code;
     respond(response);
   }
-  static JoinGroupResponse joined(const std::string& member, const std::string& leader, std::int32_t generation = 1) {
+  static JoinGroupResponse joinResponse(const std::string& member, const std::string& leader,
+                                        std::int32_t generation = 1) {
     JoinGroupResponse response;
     response.generationId = generation;
     response.protocolType = "consumer";
@@ -111,7 +112,7 @@ class ClassicMembershipTest : public ::testing::Test {
     }
     return response;
   }
-  static SyncGroupResponse assigned(const TopicPartitions& partitions) {
+  static SyncGroupResponse syncResponse(const TopicPartitions& partitions) {
     SyncGroupResponse response;
     response.assignment = *encodeAssignment({partitions});
     return response;
@@ -121,10 +122,10 @@ class ClassicMembershipTest : public ::testing::Test {
     subscribe({"t"});
     EXPECT_TRUE(poll().needsCoordinator);
     member_->onCoordinatorFound(now_);
-    (void)expect<JoinGroupRequest>();
-    respond(joined("me", "other"));
-    (void)expect<SyncGroupRequest>();
-    respond(assigned({{"t", 0}}));
+    (void)expectRequest<JoinGroupRequest>();
+    respond(joinResponse("me", "other"));
+    (void)expectRequest<SyncGroupRequest>();
+    respond(syncResponse({{"t", 0}}));
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
   }

@@ -13,7 +13,7 @@ TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
   subscribe({"t"});
   (void)poll();
   member_->onCoordinatorFound(now_);
-  const auto first = expect<JoinGroupRequest>();
+  const auto first = expectRequest<JoinGroupRequest>();
   EXPECT_EQ(first.memberId, "");
   EXPECT_EQ(first.protocolType, "consumer");
   EXPECT_EQ(first.rebalanceTimeoutMs, 300'000);
@@ -26,19 +26,19 @@ TEST_F(ClassicMembershipTest, RejoinsImmediatelyWithAssignedMemberId) {
   required.memberId = "given";
   applicationPolls_ = false;
   respond(required);
-  EXPECT_EQ(expect<JoinGroupRequest>().memberId, "given");
+  EXPECT_EQ(expectRequest<JoinGroupRequest>().memberId, "given");
 }
 
 TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
-  respond(joined("me", "other", 7));
-  const auto sync = expect<SyncGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
+  respond(joinResponse("me", "other", 7));
+  const auto sync = expectRequest<SyncGroupRequest>();
   EXPECT_EQ(sync.generationId, 7);
   EXPECT_EQ(sync.memberId, "me");
   EXPECT_TRUE(sync.assignments.empty());
-  respond(assigned({{"t", 2}, {"t", 3}}));
+  respond(syncResponse({{"t", 2}, {"t", 3}}));
   (void)poll();
   ASSERT_EQ(events_.size(), 1U);
   EXPECT_EQ(events_[0].added, (TopicPartitions{{"t", 2}, {"t", 3}}));
@@ -48,9 +48,9 @@ TEST_F(ClassicMembershipTest, FollowerSendsNoAssignmentsAndReceivesItsOwn) {
 TEST_F(ClassicMembershipTest, TheLeaderAssignsByRange) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
-  respond(joined("me", "me"));
-  const auto sync = expect<SyncGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
+  respond(joinResponse("me", "me"));
+  const auto sync = expectRequest<SyncGroupRequest>();
   ASSERT_EQ(sync.assignments.size(), 2U);
   EXPECT_EQ(sync.assignments[0].memberId, "me");
   EXPECT_EQ(decodeAssignment(sync.assignments[0].assignment)->partitions, (TopicPartitions{{"t", 0}, {"t", 1}}));
@@ -67,9 +67,9 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "JoinGroup";
-  respond(joined("me", "other"));
+  respond(joinResponse("me", "other"));
   EXPECT_GT(nextTimeout(), settings.maxPollInterval) << "SyncGroup";
-  respond(assigned({{"t", 0}}));
+  respond(syncResponse({{"t", 0}}));
   now_ += settings.heartbeatInterval;
   EXPECT_LE(nextTimeout(), settings.sessionTimeout) << "Heartbeat";
 }
@@ -77,27 +77,27 @@ TEST_F(ClassicMembershipTest, JoinAndSyncTimeoutsCoverRebalanceAndHeartbeatTimeo
 TEST_F(ClassicMembershipTest, LeaderWaitsLimitedTimeForMetadataOfOtherMembersTopics) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
-  JoinGroupResponse response = joined("me", "me");
+  (void)expectRequest<JoinGroupRequest>();
+  JoinGroupResponse response = joinResponse("me", "me");
   response.members[1].metadata = *encodeSubscription({.topics = {"u"}});
   respond(response);
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(member_->groupTopics(), (std::set<std::string>{"t", "u"}));
   member_->onClusterChanged(clusterOf({{"t", 4}, {"u", 2}}), now_);
-  const auto sync = expect<SyncGroupRequest>();
+  const auto sync = expectRequest<SyncGroupRequest>();
   EXPECT_EQ(decodeAssignment(sync.assignments[1].assignment)->partitions, (TopicPartitions{{"u", 0}, {"u", 1}}));
-  respond(assigned({{"t", 0}}));
+  respond(syncResponse({{"t", 0}}));
 
   respondWithError<HeartbeatResponse>(ErrorCode::None);
   member_->rebalance("again");
   (void)poll();
-  release();
-  (void)expect<JoinGroupRequest>();
+  acknowledgeLastEvent();
+  (void)expectRequest<JoinGroupRequest>();
   response.members[1].metadata = *encodeSubscription({.topics = {"never"}});
   respond(response);
   EXPECT_TRUE(poll().requests.empty());
   now_ += 6s;
-  EXPECT_EQ(expect<SyncGroupRequest>().assignments.size(), 2U);
+  EXPECT_EQ(expectRequest<SyncGroupRequest>().assignments.size(), 2U);
 }
 
 TEST_F(ClassicMembershipTest, SendsHeartbeatsAtTheInterval) {
@@ -105,28 +105,28 @@ TEST_F(ClassicMembershipTest, SendsHeartbeatsAtTheInterval) {
   now_ += 2s;
   EXPECT_TRUE(poll().requests.empty());
   now_ += 1s;
-  const auto heartbeat = expect<HeartbeatRequest>();
+  const auto heartbeat = expectRequest<HeartbeatRequest>();
   EXPECT_EQ(heartbeat.memberId, "me");
   EXPECT_EQ(heartbeat.generationId, 1);
   now_ += 4s;
   EXPECT_TRUE(poll().requests.empty()) << "a heartbeat is already in flight";
   respondWithError<HeartbeatResponse>(ErrorCode::None);
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
 }
 
 TEST_F(ClassicMembershipTest, ReleasesItsPartitionsBeforeItRejoins) {
   becomeStable();
   now_ += 3s;
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
   respondWithError<HeartbeatResponse>(ErrorCode::RebalanceInProgress);
   EXPECT_TRUE(poll().requests.empty());
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
   EXPECT_FALSE(member_->rebalancing()) << "the listener may still commit";
   EXPECT_EQ(member_->metadata().generationId, 1);
   now_ += 3s;
-  (void)expect<HeartbeatRequest>();  // heartbeats continue while the listener runs
-  release();
-  const auto join = expect<JoinGroupRequest>();
+  (void)expectRequest<HeartbeatRequest>();  // heartbeats continue while the listener runs
+  acknowledgeLastEvent();
+  const auto join = expectRequest<JoinGroupRequest>();
   EXPECT_EQ(join.memberId, "me");
   EXPECT_TRUE(member_->rebalancing());
 }
@@ -137,13 +137,13 @@ TEST_F(ClassicMembershipTest, LosesPartitionsOnUnknownMemberIdOrIllegalGeneratio
     member_->onCoordinatorLost();
     becomeStable();
     now_ += 3s;
-    (void)expect<HeartbeatRequest>();
+    (void)expectRequest<HeartbeatRequest>();
     respondWithError<HeartbeatResponse>(code);
     (void)poll();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
     EXPECT_EQ(member_->metadata().generationId, -1);
-    release();
-    EXPECT_EQ(expect<JoinGroupRequest>().memberId, code == ErrorCode::UnknownMemberId ? "" : "me");
+    acknowledgeLastEvent();
+    EXPECT_EQ(expectRequest<JoinGroupRequest>().memberId, code == ErrorCode::UnknownMemberId ? "" : "me");
   }
 }
 
@@ -168,8 +168,8 @@ TEST_F(ClassicMembershipTest, LeavesAfterMaxPollIntervalAndRejoinsOnNextPoll) {
   member_->onPolled(now_);
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Lose}));
-  release();
-  EXPECT_EQ(expect<JoinGroupRequest>().memberId, "");
+  acknowledgeLastEvent();
+  EXPECT_EQ(expectRequest<JoinGroupRequest>().memberId, "");
 }
 
 TEST_F(StaticMembershipTest, SendsNoLeaveGroupOnPollTimeoutOrLeave) {
@@ -180,8 +180,8 @@ TEST_F(StaticMembershipTest, SendsNoLeaveGroupOnPollTimeoutOrLeave) {
   EXPECT_EQ(member_->metadata().generationId, -1);
   member_->onPolled(now_);
   (void)poll();
-  release();
-  EXPECT_EQ(expect<JoinGroupRequest>().groupInstanceId, "instance-1");
+  acknowledgeLastEvent();
+  EXPECT_EQ(expectRequest<JoinGroupRequest>().groupInstanceId, "instance-1");
   member_->leave("bye", GroupMembershipOperation::Default);
   (void)poll();
   EXPECT_FALSE(leave_);
@@ -193,18 +193,18 @@ TEST_F(StaticMembershipTest, RefusesAnAssignmentOutsideItsSubscription) {
     if (byPattern) member_->setPattern([](const std::string& topic) { return topic.starts_with("t"); });
     subscribe({"t"});
     member_->onCoordinatorFound(now_);
-    (void)expect<JoinGroupRequest>();
-    respond(joined("me", "other"));
-    (void)expect<SyncGroupRequest>();
-    respond(assigned({{"old", 0}, {"t", 0}}));
-    release();
+    (void)expectRequest<JoinGroupRequest>();
+    respond(joinResponse("me", "other"));
+    (void)expectRequest<SyncGroupRequest>();
+    respond(syncResponse({{"old", 0}, {"t", 0}}));
+    acknowledgeLastEvent();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
-    const auto join = expect<JoinGroupRequest>();
+    const auto join = expectRequest<JoinGroupRequest>();
     EXPECT_EQ(decodeSubscription(join.protocols.at(0).metadata)->generationId, 1)
         << "the coordinator rebalances only if the metadata differs";
-    respond(joined("me", "other", 2));
-    (void)expect<SyncGroupRequest>();
-    respond(assigned({{byPattern ? "too-new-for-our-metadata" : "t", 0}}));
+    respond(joinResponse("me", "other", 2));
+    (void)expectRequest<SyncGroupRequest>();
+    respond(syncResponse({{byPattern ? "too-new-for-our-metadata" : "t", 0}}));
     (void)poll();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
   }
@@ -216,14 +216,14 @@ TEST_F(StaticMembershipTest, RejoinsAfterARestartOnlyIfAPartitionHasNoOwner) {
     member_->leave("", GroupMembershipOperation::Default);
     subscribe({"t"});
     member_->onCoordinatorFound(now_);
-    (void)expect<JoinGroupRequest>();
-    respond(joined("me", "other"));
-    (void)expect<SyncGroupRequest>();
-    respond(assigned({{"t", 0}}));
-    (void)expect<protocol::DescribeGroupsRequest>();
+    (void)expectRequest<JoinGroupRequest>();
+    respond(joinResponse("me", "other"));
+    (void)expectRequest<SyncGroupRequest>();
+    respond(syncResponse({{"t", 0}}));
+    (void)expectRequest<protocol::DescribeGroupsRequest>();
     respond(DescribeGroupsResponse{.groups = {{.errorCode = ErrorCode::CoordinatorLoadInProgress}}});
     now_ += 1s;
-    (void)expect<protocol::DescribeGroupsRequest>();
+    (void)expectRequest<protocol::DescribeGroupsRequest>();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
     DescribeGroupsResponse::DescribedGroup group{.groupState = "Stable"};
     TopicPartitions claims;
@@ -241,13 +241,13 @@ TEST_F(StaticMembershipTest, RejoinsAfterARestartOnlyIfAPartitionHasNoOwner) {
 TEST_F(StaticMembershipTest, IsFencedPermanentlyByADuplicateInstance) {
   becomeStable();
   now_ += 3s;
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
   respondWithError<HeartbeatResponse>(ErrorCode::FencedInstanceId);
   (void)poll();
   ASSERT_EQ(events_.size(), 2U);
   EXPECT_EQ(kindOf(events_[0]), Kind::Lose);
   EXPECT_EQ(events_[1].error.code(), ErrorCode::FencedInstanceId);
-  release();
+  acknowledgeLastEvent();
   now_ += 1min;
   events_.clear();
   allowJoin();
@@ -258,7 +258,7 @@ TEST_F(StaticMembershipTest, IsFencedPermanentlyByADuplicateInstance) {
 TEST_F(ClassicMembershipTest, RediscoversCoordinatorAfterItMoves) {
   becomeStable();
   now_ += 3s;
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
   respondWithError<HeartbeatResponse>(ErrorCode::NotCoordinator);
   const GroupActions actions = poll();
   EXPECT_TRUE(actions.forgetCoordinator);
@@ -266,7 +266,7 @@ TEST_F(ClassicMembershipTest, RediscoversCoordinatorAfterItMoves) {
   EXPECT_TRUE(takeEvents().empty()) << "the membership should not be affected";
   member_->onCoordinatorFound(now_);
   now_ += 100ms;
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
 }
 
 TEST_F(ClassicMembershipTest, DoesNotSpinOnOverdueHeartbeatDuringCoordinatorLookup) {
@@ -281,7 +281,7 @@ TEST_F(ClassicMembershipTest, DoesNotSpinOnOverdueHeartbeatDuringCoordinatorLook
 TEST_F(ClassicMembershipTest, ForgetsCoordinatorThatIsUnresponsiveForSessionTimeout) {
   becomeStable();
   now_ += 3s;
-  (void)expect<HeartbeatRequest>();  // never answered
+  (void)expectRequest<HeartbeatRequest>();  // never answered
   now_ += 43s;
   EXPECT_TRUE(poll().forgetCoordinator);
 }
@@ -289,33 +289,33 @@ TEST_F(ClassicMembershipTest, ForgetsCoordinatorThatIsUnresponsiveForSessionTime
 TEST_F(ClassicMembershipTest, BacksOffBetweenFailedJoins) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
   respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
   const GroupActions actions = poll();
   EXPECT_TRUE(actions.requests.empty());
   EXPECT_GE(actions.wakeAt, now_ + 80ms);
   EXPECT_LE(actions.wakeAt, now_ + 120ms);
   now_ = actions.wakeAt;
-  (void)expect<JoinGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
 }
 
 TEST_F(ClassicMembershipTest, ResetsBackoffAfterSuccessfulJoin) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
   const auto failToJoin = [this] {
-    (void)expect<JoinGroupRequest>();
+    (void)expectRequest<JoinGroupRequest>();
     respondWithError<JoinGroupResponse>(ErrorCode::CoordinatorLoadInProgress);
     const Duration pause = poll().wakeAt - now_;
     now_ += pause;
     return pause;
   };
   for (int i = 0; i < 4; ++i) (void)failToJoin();
-  (void)expect<JoinGroupRequest>();
-  respond(joined("me", "other"));
-  (void)expect<SyncGroupRequest>();
-  respond(assigned({{"t", 0}}));
+  (void)expectRequest<JoinGroupRequest>();
+  respond(joinResponse("me", "other"));
+  (void)expectRequest<SyncGroupRequest>();
+  respond(syncResponse({{"t", 0}}));
   member_->rebalance("");
-  release();
+  acknowledgeLastEvent();
   EXPECT_LE(failToJoin(), 120ms);
 }
 
@@ -326,7 +326,7 @@ TEST_F(ClassicMembershipTest, KeepsItsPartitionsWhenALoginIsRefused) {
   EXPECT_EQ(takeEvents(), std::vector<Kind>{Kind::Fail});
   member_->onCoordinatorFound(now_);
   now_ += 4s;
-  EXPECT_EQ(expect<HeartbeatRequest>().memberId, "me");
+  EXPECT_EQ(expectRequest<HeartbeatRequest>().memberId, "me");
 }
 
 TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
@@ -336,7 +336,7 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
     member_->leave("", GroupMembershipOperation::Default);
     subscribe({"t"});
     member_->onCoordinatorFound(now_);
-    (void)expect<JoinGroupRequest>();
+    (void)expectRequest<JoinGroupRequest>();
     respondWithError<JoinGroupResponse>(code);
     applicationPolls_ = false;
     (void)poll();
@@ -346,7 +346,7 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
     now_ += 1min;
     EXPECT_TRUE(poll().requests.empty()) << "should not retry until the application polls";
     applicationPolls_ = true;
-    (void)expect<JoinGroupRequest>();
+    (void)expectRequest<JoinGroupRequest>();
   }
 }
 
@@ -358,19 +358,19 @@ TEST_F(ClassicMembershipTest, RejoinsWhenItsTopicsChange) {
   subscribe({"t", "u"});
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
-  release();
-  EXPECT_EQ(decodeSubscription(expect<JoinGroupRequest>().protocols[0].metadata)->topics,
+  acknowledgeLastEvent();
+  EXPECT_EQ(decodeSubscription(expectRequest<JoinGroupRequest>().protocols[0].metadata)->topics,
             (std::vector<std::string>{"t", "u"}));
 }
 
 TEST_F(ClassicMembershipTest, RejoinsIfSubscriptionChangesDuringJoin) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
   subscribe({"u"});
-  respond(joined("me", "other"));
-  (void)expect<SyncGroupRequest>();
-  respond(assigned({{"t", 0}}));
+  respond(joinResponse("me", "other"));
+  (void)expectRequest<SyncGroupRequest>();
+  respond(syncResponse({{"t", 0}}));
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke})) << "as in Java, the old topic is not assigned";
 }
@@ -384,11 +384,11 @@ TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {
   member_->rebalance("");
   (void)poll();
   takeEvents();
-  release();
-  (void)expect<JoinGroupRequest>();
-  respond(joined("me", "me", 2));
-  (void)expect<SyncGroupRequest>();
-  respond(assigned({{"t", 0}}));
+  acknowledgeLastEvent();
+  (void)expectRequest<JoinGroupRequest>();
+  respond(joinResponse("me", "me", 2));
+  (void)expectRequest<SyncGroupRequest>();
+  respond(syncResponse({{"t", 0}}));
   (void)poll();
   takeEvents();
   member_->onClusterChanged(clusterOf({{"t", 8}, {"unrelated", 3}}), now_);
@@ -403,21 +403,21 @@ TEST_F(ClassicMembershipTest, TheLeaderRejoinsWhenAnotherMembersTopicAppearsGrow
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
   member_->onClusterChanged(clusterOf({{"t", 4}, {"u", 0}}), now_);
-  JoinGroupResponse response = joined("me", "me");
+  JoinGroupResponse response = joinResponse("me", "me");
   response.members[1].metadata = *encodeSubscription({.topics = {"u"}});
   for (const int partitions : {2, 3, 0}) {
     SCOPED_TRACE(partitions);
-    (void)expect<JoinGroupRequest>();
+    (void)expectRequest<JoinGroupRequest>();
     ++response.generationId;
     respond(response);
-    (void)expect<SyncGroupRequest>();
-    respond(assigned({{"t", 0}}));
+    (void)expectRequest<SyncGroupRequest>();
+    respond(syncResponse({{"t", 0}}));
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
     member_->onClusterChanged(clusterOf({{"t", 4}, {"u", partitions}}), now_);
     (void)poll();
     ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
-    release();
+    acknowledgeLastEvent();
   }
 }
 
@@ -425,13 +425,13 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
   auto eventsAfter = [this, generation = 0](const std::function<void()>& change) mutable {
-    (void)expect<JoinGroupRequest>();
-    respond(joined("me", "me", ++generation));
-    (void)expect<SyncGroupRequest>();
+    (void)expectRequest<JoinGroupRequest>();
+    respond(joinResponse("me", "me", ++generation));
+    (void)expectRequest<SyncGroupRequest>();
     change();
-    respond(assigned({{"t", 0}}));
+    respond(syncResponse({{"t", 0}}));
     (void)poll();
-    release();
+    acknowledgeLastEvent();
     return takeEvents();
   };
   const std::vector<Kind> rejoins{Kind::Assign, Kind::Revoke};
@@ -446,46 +446,46 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
 TEST_F(ClassicMembershipTest, RejoinsWhenSyncGroupReturnsRebalanceInProgress) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
-  respond(joined("me", "other"));
-  (void)expect<SyncGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
+  respond(joinResponse("me", "other"));
+  (void)expectRequest<SyncGroupRequest>();
   respondWithError<SyncGroupResponse>(ErrorCode::RebalanceInProgress);
   applicationPolls_ = false;
   EXPECT_TRUE(poll().requests.empty()) << "should rejoin only inside the application's poll()";
   EXPECT_TRUE(member_->awaitsPoll());
   allowJoin();
-  EXPECT_EQ(expect<JoinGroupRequest>().memberId, "me");
+  EXPECT_EQ(expectRequest<JoinGroupRequest>().memberId, "me");
   EXPECT_TRUE(takeEvents().empty()) << "the member owned no partitions";
 }
 
 TEST_F(ClassicMembershipTest, IgnoresStaleJoinResponse) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
+  (void)expectRequest<JoinGroupRequest>();
   const auto old = token_;
   member_->leave("", GroupMembershipOperation::Default);
   subscribe({"t"});
-  (void)expect<JoinGroupRequest>();
-  member_->onResponse(old, GroupResponse(joined("ghost", "other", 99)), now_);
+  (void)expectRequest<JoinGroupRequest>();
+  member_->onResponse(old, GroupResponse(joinResponse("ghost", "other", 99)), now_);
   EXPECT_EQ(member_->metadata().generationId, -1);
-  respond(joined("me", "other", 2));
-  EXPECT_EQ(expect<SyncGroupRequest>().memberId, "me");
+  respond(joinResponse("me", "other", 2));
+  EXPECT_EQ(expectRequest<SyncGroupRequest>().memberId, "me");
 }
 
 TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
   subscribe({"t"});
   member_->onCoordinatorFound(now_);
-  (void)expect<JoinGroupRequest>();
-  JoinGroupResponse response = joined("me", "me");
+  (void)expectRequest<JoinGroupRequest>();
+  JoinGroupResponse response = joinResponse("me", "me");
   response.members[1].metadata = Buffer::copyOf("\x00\x03\x7f");
   respond(response);
   (void)poll();
   ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail}));
 
   now_ += 1s;
-  EXPECT_EQ(expect<JoinGroupRequest>().memberId, "me");
-  respond(joined("me", "other"));
-  (void)expect<SyncGroupRequest>();
+  EXPECT_EQ(expectRequest<JoinGroupRequest>().memberId, "me");
+  respond(joinResponse("me", "other"));
+  (void)expectRequest<SyncGroupRequest>();
   SyncGroupResponse broken;
   broken.assignment = Buffer::copyOf("garbage");
   respond(broken);
@@ -506,17 +506,17 @@ TEST_F(ClassicMembershipTest, IgnoresRejectedCommitFromOldGeneration) {
 TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
   becomeStable();
   now_ += GroupSettings().heartbeatInterval;
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
   const PendingResponse::Ticket heartbeat = token_;
   member_->rebalance("");
-  release();
-  (void)expect<JoinGroupRequest>();
+  acknowledgeLastEvent();
+  (void)expectRequest<JoinGroupRequest>();
   member_->onResponse(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
   member_->rebalance("");
   member_->onCommitRefused(ErrorCode::RebalanceInProgress, 1, now_);
-  respond(joined("me", "other", 2));
-  (void)expect<SyncGroupRequest>();
-  respond(assigned({{"t", 0}}));
+  respond(joinResponse("me", "other", 2));
+  (void)expectRequest<SyncGroupRequest>();
+  respond(syncResponse({{"t", 0}}));
   (void)poll();
   EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke, Kind::Assign}));
 }
@@ -529,7 +529,7 @@ TEST(MembershipStates, MatchTheChart) {
 TEST_F(ClassicMembershipTest, AHeartbeatOfAnEarlierMembershipFencesNobody) {
   becomeStable();
   now_ += 3s;
-  (void)expect<HeartbeatRequest>();
+  (void)expectRequest<HeartbeatRequest>();
   member_->leave("", GroupMembershipOperation::Default);
   respondWithError<HeartbeatResponse>(ErrorCode::FencedInstanceId);
   (void)poll();

@@ -130,16 +130,16 @@ struct FakeBroker {
     end += count;
   }
   /// Answers the pending requests. A Fetch keeps waiting if there is no data.
-  void pump(test::MockNetworkClient& network) {
+  void respondToPending(test::MockNetworkClient& network) {
     while (!silent && (join(network) || topics(network) || group(network) || offsets(network) || fetches(network))) {
     }
   }
   /// Expires the waiting long polls.
   void expireFetches(test::MockNetworkClient& network) {
-    pump(network);
+    respondToPending(network);
     if (silent) return;
     expired_ = true;
-    pump(network);
+    respondToPending(network);
     expired_ = false;
   }
 
@@ -334,7 +334,8 @@ struct ConsumerFixture {
   }
   ~ConsumerFixture() {
     if (!backend) return;  // a test has moved the backend into a Consumer
-    broker.silent = broker.holdsCommits = false;
+    broker.silent = false;
+    broker.holdsCommits = false;
     run();
     backend.reset();
   }
@@ -357,7 +358,7 @@ struct ConsumerFixture {
         return true;
       }
       task();
-      fixture.broker.pump(fixture.network);
+      fixture.broker.respondToPending(fixture.network);
       return true;
     }
     void stop() override { stopped = true; }
@@ -367,7 +368,7 @@ struct ConsumerFixture {
   };
 
   /// Runs the tasks that were posted while the I/O thread was busy.
-  void catchUp() {
+  void runPostedTasks() {
     isBusy = false;
     for (net::Task& task : std::exchange(waiting, {})) task();
     run();
@@ -379,7 +380,7 @@ struct ConsumerFixture {
   }
   void run() {
     driver().run();
-    broker.pump(network);
+    broker.respondToPending(network);
   }
   ConsumerDriver& driver() { return *driver_; }
   /// Simulates the expiry of fetch.max.wait.ms.
@@ -423,7 +424,7 @@ struct ConsumerFixture {
   Log log;
   std::string warnings;  ///< those of the driver
   Log driverLog{[this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); }, LogLevel::Warn};
-  bool isBusy = false;  ///< if true, the I/O thread's tasks wait until catchUp()
+  bool isBusy = false;  ///< if true, the I/O thread's tasks wait until runPostedTasks()
   std::vector<net::Task> waiting;
   TimePoint wakeAt = TimePoint::max();  ///< the driver's timer
   ConsumerSettings settings;

@@ -163,7 +163,7 @@ TEST(PollOfACompressedBacklog, UsesTheIoThreadUnlessItsMemoryIsRationed) {
     fixture.isBusy = true;
     EXPECT_EQ(fixture.poll().size(), 1U);
     EXPECT_EQ(fixture.waiting.size(), isRationed ? 0U : 1U);
-    fixture.catchUp();
+    fixture.runPostedTasks();
   }
 }
 

@@ -29,7 +29,8 @@ class EngineLogTest : public ::testing::Test {
 TEST_F(EngineLogTest, NamesATransactionThatStaysOpenButNotASeriesOfShortOnes) {
   state().highWatermark = 1000;
   for (int second = 0; second < 200; ++second) {
-    state().lastStableOffset = state().nextFetch = std::min(second, 100);
+    state().nextFetch = std::min(second, 100);
+    state().lastStableOffset = state().nextFetch;
     log_.checkTransactions(subscriptions_.partitions(), at(second));
   }
   EXPECT_THAT(lines_, ::testing::ElementsAre(::testing::StartsWith(

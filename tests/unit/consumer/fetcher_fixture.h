@@ -82,16 +82,16 @@ class FetcherTest : public ::testing::Test {
     assign({{"t", 0}});
     ASSERT_EQ(plan().size(), 1U);
     respond(1, {data(0, batch(0))});
-    drainOne();
+    consumeOldestBuffered();
     ASSERT_EQ(plan().size(), 1U);
   }
-  std::vector<std::int64_t> bufferedFrom() const {
+  std::vector<std::int64_t> bufferedPositions() const {
     std::vector<std::int64_t> offsets;
     for (const auto& fetched : buffer_) offsets.push_back(fetched->position());
     return offsets;
   }
   /// Consumes the oldest part of the buffer, as the application would.
-  void drainOne() {
+  void consumeOldestBuffered() {
     PartitionState* owner = subscriptions_.partitions().edit(*buffer_.front()->source().partition);
     owner->position.offset = buffer_.front()->nextFetch();
     owner->bufferedBytes -= buffer_.front()->sizeInBytes();

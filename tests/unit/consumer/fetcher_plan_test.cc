@@ -32,7 +32,7 @@ TEST_F(IdlePartitions, OnlyPartitionsWithRecordsAreVisited) {
   respond(1, {atEnd(2, 2)});
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.size(), 1U);
   EXPECT_EQ(marked(), 1U);
-  drainOne();
+  consumeOldestBuffered();
   EXPECT_TRUE(plan().empty());
   EXPECT_EQ(marked(), 0U);
 }

@@ -19,7 +19,7 @@ TEST_F(FetcherTest, FetchesWholeBatchesWithinTheGrantedRoom) {
     subscriptions_.setFetchLimit(room);
     const std::int32_t limit = plan().at(0).body.topics.at(0).partitions.at(0).partitionMaxBytes;
     respond(1, {data(0, batch(state(0).nextFetch))});
-    drainOne();
+    consumeOldestBuffered();
     return limit;
   };
   EXPECT_EQ(nextLimit(500), 500);
@@ -57,7 +57,7 @@ TEST_F(FetcherTest, PrefetchesUntilPartitionBufferExceedsLimit) {
   respond(1, {data(0, makeBatch({.baseOffset = 1, .count = 1, .valueSize = 700}))});
   EXPECT_TRUE(plan().empty());
   EXPECT_TRUE(fetcher().held());
-  drainOne();
+  consumeOldestBuffered();
   EXPECT_EQ(plan().size(), 1U);
   EXPECT_FALSE(fetcher().held());
 }
@@ -270,7 +270,7 @@ TEST_F(FetcherTest, SendsNextFetchWhileResponseIsStillArriving) {
   EXPECT_EQ(state(0).nextFetch, 4);
   EXPECT_TRUE(plan().empty()) << "the next request is already in flight";
   respond(1, {data(0, batch(4))});
-  EXPECT_EQ(bufferedFrom(), (Offsets{2, 4}));
+  EXPECT_EQ(bufferedPositions(), (Offsets{2, 4}));
   EXPECT_EQ(plan().at(0).body.sessionEpoch, 3);
 }
 
@@ -297,7 +297,7 @@ TEST_F(FetcherTest, DefersFetchAheadWhileEarlierResponseIsBuffered) {
   ASSERT_TRUE(begin(1, {data(0, batch(4))}));
   EXPECT_TRUE(plan().empty()) << "one response is buffered and another is arriving";
   EXPECT_TRUE(fetcher().held());
-  drainOne();
+  consumeOldestBuffered();
   EXPECT_EQ(plan().size(), 1U);
 }
 
@@ -334,7 +334,7 @@ TEST_F(FetcherTest, SeekDiscardsBothInFlightFetches) {
   ASSERT_EQ(again.size(), 1U);
   EXPECT_TRUE(again[0].body.topics.empty()) << "the session already has this offset";
   respond(1, {data(0, batch(4))});
-  EXPECT_EQ(bufferedFrom(), Offsets{4});
+  EXPECT_EQ(bufferedPositions(), Offsets{4});
 }
 
 TEST_F(FetcherTest, FetchesFromSeekOffsetWhileResponseIsStillArriving) {
@@ -344,15 +344,15 @@ TEST_F(FetcherTest, FetchesFromSeekOffsetWhileResponseIsStillArriving) {
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 50);
   respond(1, {data(0, batch(2))});
   respond(1, {data(0, batch(50))});
-  EXPECT_EQ(bufferedFrom(), Offsets{50});
+  EXPECT_EQ(bufferedPositions(), Offsets{50});
 }
 
 TEST_F(FetcherTest, DiscardsInFlightDataOnlyForRevokedPartition) {
   assign({{"t", 0}, {"t", 2}});
   (void)plan();
   respond(1, {data(0, batch(0)), data(2, batch(0))});
-  drainOne();
-  drainOne();
+  consumeOldestBuffered();
+  consumeOldestBuffered();
   (void)plan();
   ASSERT_TRUE(begin(1, {data(0, batch(2)), data(2, batch(2))}));
   subscriptions_.assignByGroup({{"t", 2}});
@@ -360,10 +360,11 @@ TEST_F(FetcherTest, DiscardsInFlightDataOnlyForRevokedPartition) {
   ASSERT_EQ(ahead.size(), 1U);
   EXPECT_EQ(ahead[0].body.forgottenTopicsData.size(), 1U);
   respond(1, {data(0, batch(2)), data(2, batch(2))});
-  ASSERT_EQ(bufferedFrom(), Offsets{2}) << "should drop partition 0, which is in the response but has left the session";
+  ASSERT_EQ(bufferedPositions(), Offsets{2})
+      << "should drop partition 0, which is in the response but has left the session";
   EXPECT_EQ(buffer_[0]->source().partition->partition, 2);
   respond(1, {data(2, batch(4))});
-  EXPECT_EQ(bufferedFrom(), (Offsets{2, 4}));
+  EXPECT_EQ(bufferedPositions(), (Offsets{2, 4}));
 }
 
 TEST_F(FetcherTest, PausedPartitionKeepsArrivingDataButDoesNotFetchAhead) {
@@ -372,7 +373,7 @@ TEST_F(FetcherTest, PausedPartitionKeepsArrivingDataButDoesNotFetchAhead) {
   state(0).paused = true;
   EXPECT_TRUE(plan().empty());
   respond(1, {data(0, batch(2))});
-  EXPECT_EQ(bufferedFrom(), Offsets{2});
+  EXPECT_EQ(bufferedPositions(), Offsets{2});
   state(0).paused = false;
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 4);
 }
@@ -386,7 +387,7 @@ TEST_F(FetcherTest, CorruptResponseDiscardsDataFetchedAhead) {
   bad.back() ^= std::byte{1};
   respond(1, {data(0, Buffer::adopt(bad))});
   respond(1, {data(0, batch(4))});
-  ASSERT_EQ(bufferedFrom(), Offsets{2});
+  ASSERT_EQ(bufferedPositions(), Offsets{2});
   EXPECT_EQ(buffer_.back()->arrivalError().code(), ErrorCode::CorruptMessage);
   EXPECT_TRUE(plan().empty()) << "should not fetch until the application seeks";
 }
@@ -400,7 +401,7 @@ TEST_F(FetcherTest, IgnoresErrorFromFetchAheadAtStaleOffset) {
   respond(1, {data(0, joined({batch(2, 9), makeBatch({.baseOffset = 11})}))});
   EXPECT_EQ(state(0).nextFetch, 12);
   respond(1, {data(0, {}, ErrorCode::OffsetOutOfRange)});
-  EXPECT_EQ(bufferedFrom(), Offsets{2}) << "should ignore the error, as offset 12 may be in range";
+  EXPECT_EQ(bufferedPositions(), Offsets{2}) << "should ignore the error, as offset 12 may be in range";
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 12);
 }
 
@@ -412,7 +413,7 @@ TEST_F(FetcherTest, SkipsDuplicateDataWhenPreviewUnderestimatesOffset) {
   ASSERT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 11);
   respond(1, {data(0, first)});
   respond(1, {data(0, joined({makeBatch({.baseOffset = 11}), batch(12)}))});
-  EXPECT_EQ(bufferedFrom(), (Offsets{2, 12}));
+  EXPECT_EQ(bufferedPositions(), (Offsets{2, 12}));
   EXPECT_EQ(state(0).nextFetch, 14);
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 14);
 }
@@ -428,7 +429,7 @@ TEST_F(FetcherTest, RefetchesInsteadOfFailingWhenDuplicateDataIsCorrupt) {
   std::vector<std::byte> bad(small.view().begin(), small.view().end());
   bad.back() ^= std::byte{1};
   respond(1, {data(0, joined({Buffer::adopt(bad), batch(12)}))});
-  EXPECT_EQ(bufferedFrom(), Offsets{2});
+  EXPECT_EQ(bufferedPositions(), Offsets{2});
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 12);
 }
 
@@ -443,7 +444,7 @@ TEST_F(FetcherTest, RefetchesOverlappingResponseWithAbortedTransactions) {
   auto second = data(0, joined({makeBatch({.baseOffset = 11}), batch(12)}));
   second.abortedTransactions.emplace().push_back({.producerId = 9, .firstOffset = 3});
   respond(1, {second});
-  EXPECT_EQ(bufferedFrom(), Offsets{2}) << "should drop the response, as its markers may precede offset 12";
+  EXPECT_EQ(bufferedPositions(), Offsets{2}) << "should drop the response, as its markers may precede offset 12";
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(0).fetchOffset, 12);
 }
 

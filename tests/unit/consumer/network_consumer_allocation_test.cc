@@ -80,9 +80,9 @@ std::size_t allocationsOfHeldFetch(int pausedTopics) {
   for (net::Task& task : std::exchange(fixture.waiting, {})) task();
   const std::size_t count = allocationCount() - before;
   fixture.broker.append({"t", 0}, 3);
-  fixture.broker.pump(fixture.network);
+  fixture.broker.respondToPending(fixture.network);
   EXPECT_EQ(fixture.poll().size(), 3U);
-  fixture.catchUp();
+  fixture.runPostedTasks();
   return count;
 }
 
@@ -145,7 +145,7 @@ bool readsEverythingDespiteFailure(int poll, int allocation) {
       out = {};
     }
     failed = stopFailingAllocations() || failed;
-    fixture.catchUp();
+    fixture.runPostedTasks();
     fixture.expireFetches();
     member.expectConsecutive(std::move(out), when);
   }

@@ -105,7 +105,7 @@ TEST(Assignment, IsDiscardedIfMadeForPreviousSubscription) {
   (void)fixture.poll();
   EXPECT_TRUE(listener->lines.empty());
   fixture.broker.silent = false;
-  fixture.catchUp();
+  fixture.runPostedTasks();
   (void)fixture.poll();
   EXPECT_EQ(listener->lines, std::vector<std::string>{"assigned t-0"});
 }
@@ -121,7 +121,7 @@ TEST(Assignment, UnsubscribedTopicReturnsNoRecords) {
   ASSERT_FALSE(fixture.backend->subscribe({"other"}, {}));
   EXPECT_TRUE(fixture.poll().empty());
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
-  fixture.catchUp();
+  fixture.runPostedTasks();
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3})) << "the partition was never revoked";
 }

@@ -78,7 +78,7 @@ TEST(Session, CountsFromWhenTheLastAcceptedHeartbeatWasSent) {
   fixture.advance(3s);
   fixture.broker.silent = false;
   fixture.clock.advance(1s);
-  fixture.broker.pump(fixture.network);
+  fixture.broker.respondToPending(fixture.network);
   EXPECT_EQ(fixture.backend->sessionRenewedAt(), joined + 6s);
 }
 

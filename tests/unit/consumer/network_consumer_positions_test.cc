@@ -174,7 +174,7 @@ TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
   fixture.isBusy = true;
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
-  fixture.catchUp();
+  fixture.runPostedTasks();
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {

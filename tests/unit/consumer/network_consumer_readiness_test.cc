@@ -165,7 +165,7 @@ TEST(Readiness, APollAfterALongGapDoesNotWaitForTheIoThread) {
   member.isBusy = true;
   member.clock.advance(6min);
   EXPECT_EQ(member.serve(), 0U);
-  member.catchUp();
+  member.runPostedTasks();
   member.serve();
   EXPECT_EQ(member.listener->lines.at(0), "lost t-0");
 }

@@ -79,7 +79,7 @@ TEST(NetworkConsumer, SeekBeforePollClearsMissingOffsetError) {
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.isBusy = true;
   EXPECT_TRUE(fixture.poll().empty());
-  fixture.catchUp();  // the I/O thread now knows that there is no offset
+  fixture.runPostedTasks();  // the I/O thread now knows that there is no offset
   ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 1}));
   EXPECT_EQ(fixture.poll(), (Offsets{1, 2}));
 }
@@ -453,7 +453,7 @@ TEST(NetworkConsumer, PatternMatchesNewTopicsAndExcludesInternalOnes) {
   (void)fixture.poll();
   EXPECT_TRUE(fixture.metadata.all_);
   fixture.metadata.setTopic("other", 1);
-  fixture.broker.pump(fixture.network);
+  fixture.broker.respondToPending(fixture.network);
   std::vector<std::string> topics;
   ASSERT_FALSE(fixture.backend->subscription(topics));
   EXPECT_EQ(topics, (std::vector<std::string>{"orders-1"}));

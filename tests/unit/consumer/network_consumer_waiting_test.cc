@@ -126,9 +126,11 @@ TEST(NetworkConsumer, RejectsConcurrentCallFromSecondThread) {
     EXPECT_EQ(ended.code(), ErrorCode::Wakeup);
   });
   TopicPartitions out;
-  Error error;
-  while (!(error = fixture.backend->assignment(out)))
+  Error error = fixture.backend->assignment(out);
+  while (!error) {
     std::this_thread::yield();  // wait for the other thread to enter its call
+    error = fixture.backend->assignment(out);
+  }
   EXPECT_EQ(error.code(), ErrorCode::ConcurrentModification);
   fixture.backend->wakeup();
   other.join();

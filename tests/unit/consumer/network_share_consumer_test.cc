@@ -67,7 +67,7 @@ TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAs
   assign({0});
   respondToFetch(joined({makeBatch({.count = 5}), makeMarker(5, 7, true), makeBatch({.baseOffset = 8})}),
                  {{1, 1, 1}, {3, 3, 1}, {4, 9, 2}});
-  EXPECT_EQ(poll(), "1 3 4#2 8#2");
+  EXPECT_EQ(poll(), "1 3 4(delivery 2) 8(delivery 2)");
   EXPECT_EQ(poll(), "");
   EXPECT_EQ(respondToFetch(makeMarker(10, 7, true), {{10, 10, 1}}),
             "epoch 1, accept 1-1, accept 3-4, gap 5-7, accept 8-8, gap 9-9");
@@ -160,7 +160,7 @@ TEST_F(ShareConsumerTest, SurvivesOverlappingAndEndlessRanges) {
   start();
   assign({0});
   respondToFetch(makeBatch({.count = 3}), {{1, INT64_MAX, 2}, {INT64_MIN, 1, -1}, {9, 2, 1}});
-  EXPECT_EQ(poll(), "0 1 2#2");
+  EXPECT_EQ(poll(), "0 1 2(delivery 2)");
   poll();
   respondToFetch();
   poll();
@@ -337,7 +337,7 @@ TEST_F(ShareConsumerTest, ALostSessionFailsEachAcknowledgementOnceAndTheNextSess
   acknowledge(2);
   poll();
   EXPECT_EQ(respondToFetch(makeBatch({.count = 3}), {{0, 2, 2}}), "epoch 0");
-  EXPECT_EQ(poll(), "0#2 1#2 2#2");
+  EXPECT_EQ(poll(), "0(delivery 2) 1(delivery 2) 2(delivery 2)");
   EXPECT_TRUE(hasNoPendingRequest());
   EXPECT_EQ(results, (Lines{"0 NETWORK_EXCEPTION", "1 NETWORK_EXCEPTION", "2 NETWORK_EXCEPTION"}));
   EXPECT_THAT(toPrometheus(consumer->metrics()),

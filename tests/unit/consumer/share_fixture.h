@@ -51,9 +51,8 @@ class ShareFixture : public ::testing::Test {
         {{.id = 1, .host = "one", .port = 9092, .rack = {}}, {.id = 2, .host = "two", .port = 9092, .rack = {}}});
     metadata.setTopic("t", {1, 2}, 0, kId);
     const auto settings = ShareSettings::from(config.set("bootstrap.servers", "one").set("group.id", "g"));
-    consumer.emplace(std::unique_ptr<detail::ShareConsumerBackend>(
-                         backend = ::new NetworkShareConsumer(settings.value(), std::make_unique<Client>(*this))),
-                     std::move(options));
+    backend = ::new NetworkShareConsumer(settings.value(), std::make_unique<Client>(*this));
+    consumer.emplace(std::unique_ptr<detail::ShareConsumerBackend>(backend), std::move(options));
     consumer->setAcknowledgementCommitCallback([this](const AcknowledgedOffsets& offsets, const Error& error) {
       results.push_back(fmt::format("{} {}", fmt::join(offsets.begin()->second, ","), errorName(error.code())));
     });
@@ -109,14 +108,14 @@ class ShareFixture : public ::testing::Test {
     }
     return line;
   }
-  /// Returns the offsets, with "#N" after a later delivery, or the name of the error.
+  /// Returns the offsets, with "(delivery N)" after a later delivery, or the name of the error.
   std::string poll() {
     Lines words;
     try {
       for (const auto& record : consumer->poll(Millis(0))) {
         EXPECT_EQ(record.value, valueAt(record.offset));
         words.push_back(std::to_string(record.offset));
-        if (record.deliveryCount != 1) words.back() += fmt::format("#{}", record.deliveryCount.value());
+        if (record.deliveryCount != 1) words.back() += fmt::format("(delivery {})", record.deliveryCount.value());
       }
     } catch (const KafkaException& thrown) {
       words.emplace_back(errorName(thrown.error().code()));

@@ -77,8 +77,8 @@ TEST_F(Join, RejectsAMemberWithIncompatibleProtocols) {
 
 TEST_F(Join, ChoosesTheProtocolThatMostMembersPrefer) {
   const JoinedMember first = stableMember({.protocols = {{"a", ""}, {"b", ""}}});
-  const auto second = joinTwice({.protocols = {{"b", ""}, {"a", ""}}});
-  const auto third = joinTwice({.protocols = {{"b", ""}, {"a", ""}, {"c", ""}}});
+  const auto second = joinRetryingWithMemberId({.protocols = {{"b", ""}, {"a", ""}}});
+  const auto third = joinRetryingWithMemberId({.protocols = {{"b", ""}, {"a", ""}, {"c", ""}}});
   const auto again = join({.memberId = first.id, .protocols = {{"a", ""}, {"b", ""}}});
   EXPECT_EQ(again->protocolName, "b");
   EXPECT_EQ(second->protocolName, "b");
@@ -87,7 +87,7 @@ TEST_F(Join, ChoosesTheProtocolThatMostMembersPrefer) {
 
 TEST_F(Join, WaitsForAllMembersAndSendsTheMemberListOnlyToTheLeader) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   EXPECT_FALSE(second.hasResponse());
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
   EXPECT_EQ(heartbeat(first.id, first.generation), ErrorCode::RebalanceInProgress);
@@ -103,7 +103,7 @@ TEST_F(Join, WaitsForAllMembersAndSendsTheMemberListOnlyToTheLeader) {
 
 TEST_F(Join, RemovesAMemberThatDoesNotRejoinWithinTheRebalanceTimeout) {
   const JoinedMember first = stableMember({.session = 100'000, .rebalance = 30'000});
-  const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
+  const auto second = joinRetryingWithMemberId({.session = 100'000, .rebalance = 20'000});
   advance(29s);
   EXPECT_FALSE(second.hasResponse());
   advance(1s);
@@ -127,7 +127,7 @@ TEST_F(Join, WaitsForAPendingMemberUntilItsSessionExpires) {
 
 TEST_F(Join, ARetryAfterALostResponseGetsTheSameGeneration) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   const auto again = join({.memberId = first.id});
   const auto lost = join({.memberId = second->memberId});
   ASSERT_TRUE(lost.hasResponse());
@@ -157,7 +157,7 @@ TEST_F(Join, ALeaderRejoiningAStableGroupTriggersARebalance) {
 
 TEST_F(Join, FailsTheOlderRequestWhenAMemberJoinsTwice) {
   const JoinedMember first = stableMember();
-  const auto waiting = joinTwice({});
+  const auto waiting = joinRetryingWithMemberId({});
   std::string id;
   for (const auto& [memberId, member] : group()->members())
     if (memberId != first.id) id = memberId;
@@ -173,7 +173,7 @@ TEST_F(Join, FailsTheOlderRequestWhenAMemberJoinsTwice) {
 TEST_F(Join, KeepsAGroupWithinItsMaximumSize) {
   config_.maxSize = 2;
   const auto [leader, follower] = stablePair();
-  const auto third = joinTwice({});
+  const auto third = joinRetryingWithMemberId({});
   EXPECT_EQ(third->errorCode, ErrorCode::GroupMaxSizeReached);
   EXPECT_EQ(third->memberId, "");
   EXPECT_EQ(state(), GroupState::Stable);
@@ -236,7 +236,7 @@ TEST_F(Join, ExtendsTheInitialRebalanceDelayWhileMembersKeepJoining) {
 
 TEST_F(Join, RemovesANewMemberWhoseJoinIsPendingForFiveMinutes) {
   const JoinedMember first = stableMember({.session = 1'000'000, .rebalance = 1'000'000});
-  const auto second = joinTwice({.session = 1'000'000, .rebalance = 1'000'000});
+  const auto second = joinRetryingWithMemberId({.session = 1'000'000, .rebalance = 1'000'000});
   advance(299s);
   EXPECT_FALSE(second.hasResponse());
   advance(1s);

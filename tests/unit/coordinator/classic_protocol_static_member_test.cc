@@ -138,7 +138,7 @@ TEST_F(StaticMember, CanBeRemovedByInstanceIdAlone) {
 
 TEST_F(StaticMember, IsKeptThroughARebalanceThatItMisses) {
   const JoinedMember member = stableStatic(60'000);
-  const auto other = joinTwice({.session = 60'000, .rebalance = 20'000});
+  const auto other = joinRetryingWithMemberId({.session = 60'000, .rebalance = 20'000});
   ASSERT_FALSE(other.hasResponse());
   advance(60s);  // the rebalance timeout and the member's session both expire
   ASSERT_TRUE(other.hasResponse());

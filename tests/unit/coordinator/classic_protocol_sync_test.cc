@@ -18,7 +18,7 @@ TEST_F(Sync, ReturnsEachMemberItsOwnAssignment) {
 
 TEST_F(Sync, AMemberOmittedByTheLeaderGetsAnEmptyAssignment) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   const auto again = join({.memberId = first.id});
   EXPECT_EQ(sync(first.id, 2, {{first.id, "A"}, {"ghost", "G"}})->assignment.text(), "A");
   const auto synced = sync(second->memberId, 2);
@@ -27,7 +27,7 @@ TEST_F(Sync, AMemberOmittedByTheLeaderGetsAnEmptyAssignment) {
 }
 
 TEST_F(Sync, RejectsUnknownMembersWrongGenerationsAndOtherProtocols) {
-  const auto joined = joinTwice({});
+  const auto joined = joinRetryingWithMemberId({});
   EXPECT_EQ(sync("ghost", 1)->errorCode, ErrorCode::UnknownMemberId);
   EXPECT_EQ(sync(joined->memberId, 2)->errorCode, ErrorCode::IllegalGeneration);
   EXPECT_EQ(sync(joined->memberId, 1, {}, "other group")->errorCode, ErrorCode::UnknownMemberId);
@@ -49,11 +49,11 @@ TEST_F(Sync, RejectsUnknownMembersWrongGenerationsAndOtherProtocols) {
 
 TEST_F(Sync, WaitingFollowersMustRejoinWhenTheRebalanceRestarts) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   const auto again = join({.memberId = first.id});
   const auto waiting = sync(second->memberId, 2);
   EXPECT_FALSE(waiting.hasResponse());
-  const auto third = joinTwice({});
+  const auto third = joinRetryingWithMemberId({});
   ASSERT_TRUE(waiting.hasResponse());
   EXPECT_EQ(waiting->errorCode, ErrorCode::RebalanceInProgress);
   EXPECT_EQ(sync(first.id, 2)->errorCode, ErrorCode::RebalanceInProgress);
@@ -61,7 +61,7 @@ TEST_F(Sync, WaitingFollowersMustRejoinWhenTheRebalanceRestarts) {
 
 TEST_F(Sync, FailsTheOlderRequestWhenAMemberSyncsTwice) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   const auto again = join({.memberId = first.id});
   const auto older = sync(second->memberId, 2);
   const auto newer = sync(second->memberId, 2);
@@ -72,7 +72,7 @@ TEST_F(Sync, FailsTheOlderRequestWhenAMemberSyncsTwice) {
 
 TEST_F(Sync, TheAssignmentResetsTheSessionTimeout) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   const auto again = join({.memberId = first.id});
   const auto waiting = sync(second->memberId, 2);
   advance(9s);  // the session timeout is 10 s
@@ -86,7 +86,7 @@ TEST_F(Sync, TheAssignmentResetsTheSessionTimeout) {
 
 TEST_F(Sync, RemovesMembersThatJoinButNeverSync) {
   const JoinedMember first = stableMember({.session = 100'000, .rebalance = 20'000});
-  const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
+  const auto second = joinRetryingWithMemberId({.session = 100'000, .rebalance = 20'000});
   const auto again = join({.memberId = first.id, .session = 100'000, .rebalance = 20'000});
   const auto waiting = sync(second->memberId, 2);  // the leader stays silent
   advance(20s);
@@ -98,7 +98,7 @@ TEST_F(Sync, RemovesMembersThatJoinButNeverSync) {
 
 TEST_F(Sync, RemovesAFollowerThatNeverSyncsEvenIfTheGroupIsStable) {
   const JoinedMember first = stableMember({.session = 100'000, .rebalance = 20'000});
-  const auto second = joinTwice({.session = 100'000, .rebalance = 20'000});
+  const auto second = joinRetryingWithMemberId({.session = 100'000, .rebalance = 20'000});
   const auto again = join({.memberId = first.id, .session = 100'000, .rebalance = 20'000});
   EXPECT_EQ(sync(first.id, 2)->errorCode, ErrorCode::None);
   EXPECT_EQ(state(), GroupState::Stable);
@@ -108,7 +108,7 @@ TEST_F(Sync, RemovesAFollowerThatNeverSyncsEvenIfTheGroupIsStable) {
 }
 
 TEST_F(Sync, RebalancesAgainWhenTheAssignmentCannotBeStored) {
-  const auto joined = joinTwice({});
+  const auto joined = joinRetryingWithMemberId({});
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
   EXPECT_EQ(sync(joined->memberId, 1, {{joined->memberId, "A"}})->errorCode, ErrorCode::CoordinatorNotAvailable);
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
@@ -119,7 +119,7 @@ TEST_F(Sync, RebalancesAgainWhenTheAssignmentCannotBeStored) {
 }
 
 TEST_F(Sync, RejectsAnAssignmentTooLargeForABatch) {
-  const auto joined = joinTwice({});
+  const auto joined = joinRetryingWithMemberId({});
   writer_.maxBytes = 500;
   const auto synced = sync(joined->memberId, 1, {{joined->memberId, std::string(600, 'x')}});
   EXPECT_EQ(synced->errorCode, ErrorCode::UnknownServerError);
@@ -241,7 +241,7 @@ TEST_F(Sync, ABatchLeaveTriggersARebalanceIfAnyMemberIsKnown) {
 
 TEST_F(Sync, FailsTheParkedRequestsOfARemovedMember) {
   const JoinedMember first = stableMember();
-  const auto second = joinTwice({});
+  const auto second = joinRetryingWithMemberId({});
   const auto again = join({.memberId = first.id});
   const auto parked = sync(second->memberId, 2);
   EXPECT_EQ(leave(second->memberId)->members.front().errorCode, ErrorCode::None);

@@ -101,7 +101,7 @@ class ConsumerFixture : public GroupFixture {
     return commitError(call);
   }
   /// Answers the oldest PatternQuery as a search of the current metadata would.
-  void resolve(std::vector<std::string> matches, std::optional<std::int64_t> version = {}) {
+  void resolvePatternTo(std::vector<std::string> matches, std::optional<std::int64_t> version = {}) {
     const PatternQuery query = queries_.at(0);
     queries_.erase(queries_.begin());
     const ResolvedPattern result{TopicNames(std::move(matches)), version.value_or(topics_.image()->offset()),

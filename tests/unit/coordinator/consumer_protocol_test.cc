@@ -194,14 +194,14 @@ TEST_F(ConsumerGroups, StaleRegex) {
   sendHeartbeat(memberA_);
   ASSERT_EQ(queries_.size(), 2U) << "one for each pattern";
   const std::size_t appends = writer_.appends;
-  resolve({"t"});  // for the old pattern
+  resolvePatternTo({"t"});  // for the old pattern
   const std::int64_t searched = topics_.image()->offset();
   topics_.add("t2", 2);
   publishMetadata();
-  resolve({"t"}, searched);
+  resolvePatternTo({"t"}, searched);
   EXPECT_EQ(writer_.appends, appends);
   sendHeartbeat(memberA_);
-  resolve({"t", "t2"});
+  resolvePatternTo({"t", "t2"});
   sendHeartbeat(memberA_);
   EXPECT_EQ(memberA_.owned.size(), 5U);
   EXPECT_THAT(queries_, IsEmpty());

@@ -112,7 +112,7 @@ class GroupFixture : public ::testing::Test {
     return call;
   }
   /// Joins, and joins again with the assigned member id if the response is MEMBER_ID_REQUIRED.
-  Call<JoinGroupResponse> joinTwice(JoinOptions options) {
+  Call<JoinGroupResponse> joinRetryingWithMemberId(JoinOptions options) {
     const auto first = join(options);
     if (!first.hasResponse() || first->errorCode != ErrorCode::MemberIdRequired) return first;
     options.memberId = first->memberId;
@@ -208,7 +208,7 @@ class GroupFixture : public ::testing::Test {
 
   /// Creates a Stable group with one member, whose assignment is "A".
   JoinedMember stableMember(JoinOptions options = {}) {
-    const auto joined = joinTwice(std::move(options));
+    const auto joined = joinRetryingWithMemberId(std::move(options));
     EXPECT_TRUE(joined.hasResponse());
     EXPECT_EQ(joined->errorCode, ErrorCode::None);
     const auto synced = sync(joined->memberId, joined->generationId, {{joined->memberId, "A"}});
@@ -218,7 +218,7 @@ class GroupFixture : public ::testing::Test {
   /// Creates a Stable group with two members. The first is the leader.
   std::pair<JoinedMember, JoinedMember> stablePair() {
     const JoinedMember first = stableMember();
-    const auto second = joinTwice({});
+    const auto second = joinRetryingWithMemberId({});
     const auto again = join({.memberId = first.id});
     EXPECT_TRUE(second.hasResponse() && again.hasResponse());
     const auto waiting = sync(second->memberId, second->generationId);

@@ -33,7 +33,7 @@ class Migration : public ConsumerFixture {
         protocol::encodeVersioned(
             protocol::ConsumerProtocolSubscription{.topics = {"t"}, .ownedPartitions = {{"t", member.claimed}}}, 3)
             ->text());
-    return joinTwice(
+    return joinRetryingWithMemberId(
         {.memberId = member.id, .instance = member.instance, .protocols = {{"range", metadata}, {"sticky", metadata}}});
   }
   ErrorCode finishJoin(ClassicConsumer& member, const Call<JoinGroupResponse>& joined,
@@ -213,7 +213,7 @@ TEST_F(Migration, ADowngradeByAJoinWithOtherTopicsKeepsTheGeneration) {
   sendHeartbeat(memberA_);
   converge({&dynamicClassic_}, {&memberA_});
   const std::string metadata(protocol::encodeVersioned(protocol::ConsumerProtocolSubscription{{"other"}}, 3)->text());
-  joinTwice({.instance = "y", .protocols = {{"range", metadata}}});
+  joinRetryingWithMemberId({.instance = "y", .protocols = {{"range", metadata}}});
   EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::RebalanceInProgress)
       << "the dynamic member must not lose its partitions";
 }
@@ -272,7 +272,7 @@ TEST_F(Migration, CompactedReplay) {
   commitAs(dynamicClassic_.id, dynamicClassic_.generation, 0);
   memberA_.pattern = "t";
   sendHeartbeat(memberA_);
-  resolve({"t"});
+  resolvePatternTo({"t"});
   converge({&dynamicClassic_, &staticClassic_}, {&memberA_});
   expectSameAfterCompaction(7);
 

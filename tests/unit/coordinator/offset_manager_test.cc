@@ -54,10 +54,10 @@ TEST_F(Offsets, CommitRequiresAMemberOfTheCurrentGeneration) {
 }
 
 TEST_F(Offsets, CommitIsRejectedInCompletingRebalanceButAcceptedInPreparingRebalance) {
-  const auto joined = joinTwice({});
+  const auto joined = joinRetryingWithMemberId({});
   EXPECT_EQ(commitError(commit(joined->memberId, 1)), ErrorCode::RebalanceInProgress);
   EXPECT_EQ(sync(joined->memberId, 1)->errorCode, ErrorCode::None);
-  const auto other = joinTwice({});
+  const auto other = joinRetryingWithMemberId({});
   EXPECT_EQ(state(), GroupState::PreparingRebalance);
   EXPECT_EQ(commitError(commit(joined->memberId, 1, 7)), ErrorCode::None);
   EXPECT_EQ(fetchOffset(), 7);
@@ -272,7 +272,7 @@ TEST_F(Offsets, DescribeReturnsMemberMetadataOnlyForAStableGroup) {
   EXPECT_EQ(describe("none", 6).errorMessage, "Group none not found.");
   EXPECT_EQ(describe("none", 5).errorCode, ErrorCode::None);
   EXPECT_EQ(describe("none", 5).groupState, "Dead");
-  const auto joined = joinTwice({});
+  const auto joined = joinRetryingWithMemberId({});
   EXPECT_EQ(describe().groupState, "CompletingRebalance");
   EXPECT_EQ(describe().protocolData, "");
   EXPECT_TRUE(describe().members.front().memberMetadata.empty());
@@ -286,7 +286,7 @@ TEST_F(Offsets, DescribeReturnsMemberMetadataOnlyForAStableGroup) {
   EXPECT_EQ(stable.members.front().memberAssignment.text(), "A");
   EXPECT_EQ(stable.members.front().clientId, "client");
   EXPECT_EQ(stable.members.front().clientHost, "/127.0.0.1");
-  const auto other = joinTwice({});
+  const auto other = joinRetryingWithMemberId({});
   EXPECT_EQ(describe().groupState, "PreparingRebalance");
 }
 

@@ -46,7 +46,7 @@ TEST_F(Runtime, ReadsSeeUncommittedWritesButRespondOnlyAfterTheCommit) {
 }
 
 TEST_F(Runtime, ASyncCompletesWhenTheAssignmentIsCommitted) {
-  const auto joined = joinTwice({});
+  const auto joined = joinRetryingWithMemberId({});
   writer_.autoCommit = false;
   const auto synced = sync(joined->memberId, 1, {{joined->memberId, "A"}});
   EXPECT_FALSE(synced.hasResponse());
@@ -97,7 +97,7 @@ TEST_F(Runtime, AWriteThatTimesOutReturnsAnErrorButIsNotRolledBack) {
 
 TEST_F(Runtime, FailsPendingRequestsAndUnloadsWhenTheLogIsLost) {
   const JoinedMember member = stableMember();
-  const auto waiting = joinTwice({});
+  const auto waiting = joinRetryingWithMemberId({});
   writer_.autoCommit = false;
   const auto parked = commit(member.id, member.generation, 5);
   writer_.lose(kPartition);
@@ -178,7 +178,7 @@ TEST_F(Runtime, MembersThatStaySilentAfterARestartAreRemoved) {
 
 TEST_F(Runtime, ARestartDuringARebalanceRestoresThePreviousGeneration) {
   const JoinedMember member = stableMember();
-  const auto other = joinTwice({});
+  const auto other = joinRetryingWithMemberId({});
   restart();
   ASSERT_TRUE(other.hasResponse());
   EXPECT_EQ(other->errorCode, ErrorCode::NotCoordinator);

@@ -135,7 +135,7 @@ class StarvedSender : public SenderHarness {
     }
     sender->failRemaining(ErrorCode::Cancelled);
     hasFailed_ = stopFailingAllocations();
-    while (waiting() != 0)
+    while (pendingRequestCount() != 0)
       network.disconnect(network.pending().front().node, client::Channel::General, ErrorCode::Cancelled);
   }
 
@@ -168,7 +168,7 @@ TEST_F(StarvedSender, LosesNoBatchWhileItHandlesAResponse) {
        {ErrorCode::None, ErrorCode::NotLeaderOrFollower, ErrorCode::InvalidRecord, ErrorCode::MessageTooLarge}) {
     expectAllResultsAfter([&] {
       sender->drive();
-      auto taken = take();
+      auto taken = takeProduceRequest();
       auto response = responseFor(taken, code);
       starve([&] { taken.respond(std::move(response)); });
     });

@@ -29,12 +29,12 @@ class ProducerOnALoop : public ::testing::Test {
         std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
     Error refused;
     while (!refused) {
-      refused = producer->trySend(record, noting(sent));
+      refused = producer->trySend(record, recordingCallback(sent));
       if (!refused) ++sent;
     }
     EXPECT_EQ(refused.code(), ErrorCode::WouldBlock);
   }
-  SendCallback noting(int number) {
+  SendCallback recordingCallback(int number) {
     return [this, number](const RecordMetadata&, const Error& error) {
       reported.push_back(number);
       codes.push_back(error.code());
@@ -48,7 +48,7 @@ class ProducerOnALoop : public ::testing::Test {
   void startPendingCalls() {
     producer->whenWritable(fulfilling(writable));
     for (int i = 0; i < 100; ++i) {
-      detail::SendAccess::sendWhenRoom(*producer, record, noting(sent));
+      detail::SendAccess::sendWhenRoom(*producer, record, recordingCallback(sent));
       ++sent;
     }
     producer->flushAsync(fulfilling(flushed));
@@ -107,8 +107,9 @@ TEST_F(ProducerOnALoop, EveryWaitEndsIfTheBrokerNeverResponds) {
 
 TEST_F(ProducerOnALoop, SendOrQueueRefusesWhatDoesNotFitButLooksUpItsTopic) {
   startFull();
-  EXPECT_THROW(producer->sendOrQueue({.topic = "other", .value = record.value}, noting(-1)), WouldBlockException);
-  EXPECT_THROW(producer->sendOrQueue(record, noting(-1)), WouldBlockException);
+  EXPECT_THROW(producer->sendOrQueue({.topic = "other", .value = record.value}, recordingCallback(-1)),
+               WouldBlockException);
+  EXPECT_THROW(producer->sendOrQueue(record, recordingCallback(-1)), WouldBlockException);
   producer->whenWritable(fulfilling(writable));
   EXPECT_EQ(writable.wait_for(20ms), std::future_status::timeout);
   client->network().respondToHeld();

@@ -121,43 +121,43 @@ TEST_F(AwaitedBatches, AFewThreadsNeverLingerOnASlowLink) {
   for (int round = 0; round < 2; ++round) {
     sendAndWait("a");
     sendAndWait("b");
-    ASSERT_EQ(waiting(), 2U) << "must not wait for the other thread's response";
+    ASSERT_EQ(pendingRequestCount(), 2U) << "must not wait for the other thread's response";
     advance(20ms);
-    for (int i = 0; i < 2; ++i) succeed(take());
+    for (int i = 0; i < 2; ++i) respondWithSuccess(takeProduceRequest());
     sendAndWait("c", /*threads=*/2);
-    ASSERT_EQ(waiting(), 1U);
+    ASSERT_EQ(pendingRequestCount(), 1U);
     advance(20ms);
-    succeed(take());
+    respondWithSuccess(takeProduceRequest());
   }
 }
 
 TEST_F(AwaitedBatches, ThreadsShareTheNextRequestWhileACrowdIsInFlight) {
   sendAndWait("a", /*threads=*/4);
-  TakenRequest first = take();
+  TakenRequest first = takeProduceRequest();
   for (const char* value : {"b", "c"}) sendAndWait(value, /*threads=*/2);
   advance(2ms);
-  EXPECT_EQ(waiting(), 0U);
-  succeed(std::move(first));
-  EXPECT_THAT(next().values, ElementsAre("b", "c"));
+  EXPECT_EQ(pendingRequestCount(), 0U);
+  respondWithSuccess(std::move(first));
+  EXPECT_THAT(nextSentBatch().values, ElementsAre("b", "c"));
   sendAndWait("d");
   advance(5ms);
-  EXPECT_THAT(next().values, ElementsAre("d")) << "must never wait longer than linger.ms";
+  EXPECT_THAT(nextSentBatch().values, ElementsAre("d")) << "must never wait longer than linger.ms";
 }
 
 TEST_F(AwaitedBatches, ACrowdStaysTogetherOnASlowBroker) {
   const auto respondSlowly = [&] {
-    TakenRequest taken = take();
+    TakenRequest taken = takeProduceRequest();
     advance(20ms);
-    succeed(std::move(taken));
+    respondWithSuccess(std::move(taken));
   };
   sendAndWait("a", /*threads=*/4);
   respondSlowly();
   sendAndWait("d");
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(5ms);
   respondSlowly();
   sendAndWait("e");
-  EXPECT_EQ(waiting(), 1U) << "a single thread has nobody to wait for";
+  EXPECT_EQ(pendingRequestCount(), 1U) << "a single thread has nobody to wait for";
 }
 
 }  // namespace

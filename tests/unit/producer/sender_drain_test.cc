@@ -22,11 +22,11 @@ class LingeringBatches : public SenderHarness {
   }
   /// Answers the only request, and returns its partitions.
   Partitions respondToNext(ErrorCode error = ErrorCode::None) {
-    EXPECT_EQ(waiting(), 1U);
-    TakenRequest request = take();
+    EXPECT_EQ(pendingRequestCount(), 1U);
+    TakenRequest request = takeProduceRequest();
     Partitions partitions;
     for (const SentBatch& batch : batchesOf(request)) partitions.push_back(batch.partition);
-    refuse(std::move(request), error);
+    respondWithError(std::move(request), error);
     return partitions;
   }
 };
@@ -41,7 +41,7 @@ TEST_F(LingeringBatches, JoinARequestToTheirBroker) {
   advance(10ms);
   EXPECT_EQ(respondToNext(), (Partitions{0, 1, 2}));
   advance(29ms);
-  EXPECT_EQ(waiting(), 0U) << "the other broker's batch should linger on";
+  EXPECT_EQ(pendingRequestCount(), 0U) << "the other broker's batch should linger on";
   advance(1ms);
   EXPECT_EQ(respondToNext(), Partitions{3});
 }
@@ -88,14 +88,14 @@ TEST_F(LingeringBatches, AreFoundWithTheNextMetadataIfTheirMarkWasMissed) {
     queue->listed = false;
   }
   advance(1s);
-  ASSERT_EQ(waiting(), 0U);
+  ASSERT_EQ(pendingRequestCount(), 0U);
   metadata.setTopic("t", {1, 1, 1, 2});
   EXPECT_EQ(respondToNext(), Partitions{0});
 }
 
 TEST_F(LingeringBatches, LeaveOnTimeBehindAnUnansweredFullBatch) {
   fill(0);
-  EXPECT_EQ(next().values.size(), 1U);
+  EXPECT_EQ(nextSentBatch().values.size(), 1U);
   advance(50ms);
   EXPECT_EQ(respondToNext(), Partitions{0});
 }
@@ -110,7 +110,7 @@ TEST_F(SlowBrokers, APartitionIsUsableAgainOnceItsBatchWasTakenAlong) {
   start({1, 1, 1});
   send("a", 0);
   advance(50ms);
-  TakenRequest first = take();
+  TakenRequest first = takeProduceRequest();
   send("b", 1);
   advance(20ms);
   send("c", 2);
@@ -120,11 +120,11 @@ TEST_F(SlowBrokers, APartitionIsUsableAgainOnceItsBatchWasTakenAlong) {
     sender->drive();
   }
   EXPECT_TRUE(hints.slow);
-  refuse(std::move(first), ErrorCode::None);
+  respondWithError(std::move(first), ErrorCode::None);
   advance(30ms);
-  TakenRequest second = take();
+  TakenRequest second = takeProduceRequest();
   EXPECT_EQ(batchesOf(second).size(), 2U);
-  refuse(std::move(second), ErrorCode::None);
+  respondWithError(std::move(second), ErrorCode::None);
   EXPECT_FALSE(hints.slow);
 }
 

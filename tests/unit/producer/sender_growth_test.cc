@@ -25,7 +25,7 @@ class Growth : public SenderHarness {
     send("first");
     if (settings.idempotent) respondToProducerId();
     advance(5ms);
-    succeed(take());
+    respondWithSuccess(takeProduceRequest());
     results.clear();
   }
   /// Appends records while the sender does not run.
@@ -38,7 +38,7 @@ class Growth : public SenderHarness {
   TakenRequest sendAll(int records) {
     fill(records);
     sender->drive();
-    return take();
+    return takeProduceRequest();
   }
   [[nodiscard]] static std::string valueOf(int number) {
     std::string value = std::to_string(number);
@@ -49,20 +49,20 @@ class Growth : public SenderHarness {
   /// negated if it was rejected.
   std::vector<int> serve(int limit = 2000) {
     std::vector<int> sizes;
-    for (advance(200ms); waiting() > 0; advance(200ms)) {
-      TakenRequest taken = take();
-      const std::vector<std::string> values = only(taken).values;
+    for (advance(200ms); pendingRequestCount() > 0; advance(200ms)) {
+      TakenRequest taken = takeProduceRequest();
+      const std::vector<std::string> values = onlyBatchOf(taken).values;
       const int count = static_cast<int>(values.size());
       sizes.push_back(count > limit ? -count : count);
       if (count > limit) {
-        refuse(std::move(taken), ErrorCode::MessageTooLarge);
+        respondWithError(std::move(taken), ErrorCode::MessageTooLarge);
         continue;
       }
       for (const std::string& value : values) {
         EXPECT_EQ(value, valueOf(stored));
         ++stored;
       }
-      succeed(std::move(taken), 1 + stored - count);
+      respondWithSuccess(std::move(taken), 1 + stored - count);
     }
     return sizes;
   }
@@ -75,15 +75,15 @@ class Growth : public SenderHarness {
     open();
     sendAll(40).fail(ErrorCode::NetworkException);
     advance(200ms);
-    refuse(take(), ErrorCode::MessageTooLarge);
-    refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+    respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
+    respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   }
   /// Plays a broker that has the whole batch. No part may come back with a new sequence.
   void refuseAllParts() {
-    for (advance(200ms); waiting() > 0; advance(200ms)) {
-      TakenRequest part = take();
-      ASSERT_EQ(only(part).epoch, 0);
-      refuse(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
+    for (advance(200ms); pendingRequestCount() > 0; advance(200ms)) {
+      TakenRequest part = takeProduceRequest();
+      ASSERT_EQ(onlyBatchOf(part).epoch, 0);
+      respondWithError(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
     }
   }
   void answerLookup(std::int32_t replicaId, std::int64_t offset, ErrorCode error = ErrorCode::None) {
@@ -97,7 +97,7 @@ class Growth : public SenderHarness {
   /// Sends a batch of 17 records, and one of 40 after `pause`. Both are in flight.
   std::pair<TakenRequest, TakenRequest> sendTwoApart(Duration pause) {
     open();
-    succeed(sendAll(60));
+    respondWithSuccess(sendAll(60));
     TakenRequest old = sendAll(17);
     advance(pause);
     return {std::move(old), sendAll(40)};
@@ -108,8 +108,8 @@ class Growth : public SenderHarness {
     advance(30s);
     whole.fail(ErrorCode::RequestTimedOut);
     advance(200ms);
-    TakenRequest part = take();
-    EXPECT_EQ(only(part).values.size(), 16U);
+    TakenRequest part = takeProduceRequest();
+    EXPECT_EQ(onlyBatchOf(part).values.size(), 16U);
     return part;
   }
   /// After a timeout and an election, the new leader rejects the first part as out of order. It has the records of
@@ -119,7 +119,7 @@ class Growth : public SenderHarness {
     metadata.setTopic("t", {2}, 5);
     part.fail(ErrorCode::NetworkException);
     advance(200ms);
-    refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+    respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
     auto lookup = network.take<protocol::OffsetForLeaderEpochRequest>();
     EXPECT_EQ(lookup.request.topics.at(0).partitions.at(0).leaderEpoch, 3);
     protocol::OffsetForLeaderEpochResponse response;
@@ -138,19 +138,19 @@ class Growth : public SenderHarness {
     metadata.setTopic("t", {1}, 3);
     send("second");
     advance(5ms);
-    succeed(take(), 10);
+    respondWithSuccess(takeProduceRequest(), 10);
     results.clear();
   }
   /// A batch whose first record is too large may be stored. Returns the part after that record.
   TakenRequest rejectFirstPart() {
     open();
     EXPECT_TRUE(append(std::string(31'000, 'x')));
-    refuse(sendAll(25), ErrorCode::NotLeaderOrFollower);
+    respondWithError(sendAll(25), ErrorCode::NotLeaderOrFollower);
     advance(200ms);
-    refuse(take(), ErrorCode::MessageTooLarge);
-    refuse(take(), ErrorCode::MessageTooLarge);
+    respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
+    respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
     EXPECT_EQ(resultsEndingIn("!MESSAGE_TOO_LARGE"), 1);
-    return take();
+    return takeProduceRequest();
   }
 
   int sent = 0;
@@ -178,14 +178,14 @@ TEST_F(Growth, ABatchIsSentAtBatchSizeUnlessARequestHasJustLeft) {
     }
   };
   sendBatchSize();
-  succeed(take());
+  respondWithSuccess(takeProduceRequest());
   sendBatchSize();
-  EXPECT_EQ(next().values.size(), 17U) << "nothing was in flight";
+  EXPECT_EQ(nextSentBatch().values.size(), 17U) << "nothing was in flight";
   sendBatchSize();
   sendBatchSize();
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(1ms);
-  EXPECT_EQ(next().values.size(), 34U);
+  EXPECT_EQ(nextSentBatch().values.size(), 34U);
 }
 
 TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutAcknowledgements) {
@@ -233,16 +233,16 @@ TEST_F(Growth, WithoutIdempotenceOnlyABacklogGrowsAndNothingOvertakesIt) {
   sender->drive();
   advance(5ms);
   for (; stored < 4 * 16; stored += 16) {
-    TakenRequest usual = take();
-    ASSERT_EQ(only(usual).values.size(), 16U);
-    succeed(std::move(usual));
+    TakenRequest usual = takeProduceRequest();
+    ASSERT_EQ(onlyBatchOf(usual).values.size(), 16U);
+    respondWithSuccess(std::move(usual));
   }
-  TakenRequest grown = take();
+  TakenRequest grown = takeProduceRequest();
   send(valueOf(sent));
   ++sent;
   advance(100ms);
-  ASSERT_EQ(waiting(), 0U);
-  refuse(std::move(grown), ErrorCode::MessageTooLarge);
+  ASSERT_EQ(pendingRequestCount(), 0U);
+  respondWithError(std::move(grown), ErrorCode::MessageTooLarge);
   serve(20);
   EXPECT_EQ(stored, sent);
 }
@@ -257,15 +257,15 @@ TEST_F(Growth, WithCompressionOpenBatchesLeaveMostOfTheMemoryFree) {
 
 TEST_F(Growth, AfterAnIdleTimeNothingOvertakesAGrownBatch) {
   open();
-  succeed(sendAll(60));
+  respondWithSuccess(sendAll(60));
   for (const Duration idle : {Duration(1s), Duration(60s)}) {
     advance(idle);
     TakenRequest grown = sendAll(50);
     send("small");
     advance(100ms);
-    EXPECT_EQ(waiting(), idle == 1s ? 1U : 0U);
-    succeed(std::move(grown));
-    succeed(take());
+    EXPECT_EQ(pendingRequestCount(), idle == 1s ? 1U : 0U);
+    respondWithSuccess(std::move(grown));
+    respondWithSuccess(takeProduceRequest());
   }
 }
 
@@ -279,7 +279,7 @@ TEST_F(Growth, AStoredBatchThatIsThenTooLargeSucceedsOnceItIsReplicated) {
   EXPECT_EQ(resultsEndingIn("@-1"), 40);
   send("next");
   advance(5ms);
-  const SentBatch batch = next();
+  const SentBatch batch = nextSentBatch();
   EXPECT_EQ(batch.sequence, 41);
   EXPECT_EQ(batch.epoch, 0);
 }
@@ -318,25 +318,25 @@ TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
   old.fail(ErrorCode::NetworkException);
   grown.fail(ErrorCode::NetworkException);
   advance(200ms);
-  refuse(take(), ErrorCode::MessageTooLarge);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   refuseAllParts();
   EXPECT_EQ(results.size(), 60U + 17U + 40U);
 }
 
 TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
   TakenRequest second = rejectFirstPart();
-  refuse(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
   answerLookup(-2, 27);
   answerLookup(-1, 27);
   EXPECT_EQ(resultsEndingIn("@-1"), 25);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
 }
 
 TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
   TakenRequest second = rejectFirstPart();
-  EXPECT_EQ(only(second).sequence, 1) << "only this sequence tells whether the whole was stored";
-  succeed(std::move(second), 1);
-  const SentBatch third = next();
+  EXPECT_EQ(onlyBatchOf(second).sequence, 1) << "only this sequence tells whether the whole was stored";
+  respondWithSuccess(std::move(second), 1);
+  const SentBatch third = nextSentBatch();
   EXPECT_EQ(third.values.front(), valueOf(16));
   EXPECT_EQ(third.epoch, 1);
   EXPECT_EQ(third.sequence, 0);
@@ -346,41 +346,41 @@ TEST_F(Growth, APartNeverGetsTheSequencesOfAnotherThatMayBeStored) {
   open();
   timeOutAndSplit().fail(ErrorCode::NetworkException);
   advance(200ms);
-  refuse(take(), ErrorCode::InvalidTimestamp);
-  TakenRequest second = take();
-  EXPECT_EQ(only(second).sequence, 17);
-  refuse(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidTimestamp);
+  TakenRequest second = takeProduceRequest();
+  EXPECT_EQ(onlyBatchOf(second).sequence, 17);
+  respondWithError(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(results.size(), 40U);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
 }
 
 TEST_F(Growth, PartsAreNotWrittenAgainAfterARejectedRetryThatMayBeStored) {
   open();
-  succeed(sendAll(60));
+  respondWithSuccess(sendAll(60));
   TakenRequest small = sendAll(17);
   advance(5ms);
   TakenRequest grown = sendAll(40);
   small.fail(ErrorCode::NetworkException);
   grown.fail(ErrorCode::NetworkException);
   advance(200ms);
-  refuse(take(), ErrorCode::TopicAuthorizationFailed);
-  refuse(take(), ErrorCode::MessageTooLarge);
+  respondWithError(takeProduceRequest(), ErrorCode::TopicAuthorizationFailed);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   refuseAllParts();
   EXPECT_EQ(results.size(), 60U + 17U + 40U);
 }
 
 TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
   open();
-  succeed(sendAll(60), 1);
+  respondWithSuccess(sendAll(60), 1);
   TakenRequest grown = sendAll(40);
   send("too large");
   advance(5ms);
-  TakenRequest later = take();
-  refuse(std::move(grown), ErrorCode::RequestTimedOut);
-  refuse(std::move(later), ErrorCode::MessageTooLarge);
+  TakenRequest later = takeProduceRequest();
+  respondWithError(std::move(grown), ErrorCode::RequestTimedOut);
+  respondWithError(std::move(later), ErrorCode::MessageTooLarge);
   advance(200ms);
-  refuse(take(), ErrorCode::MessageTooLarge);
-  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   answerLookup(-2, 101);
   answerLookup(-1, 101);
   EXPECT_EQ(resultsEndingIn("@-1"), 40);
@@ -405,7 +405,7 @@ TEST_F(Growth, AStoredBatchSucceedsAfterACleanElectionThatWentUnnoticed) {
 
 TEST_F(Growth, ALaterSequenceProvesABatchIfAnOlderRecordHasSurvived) {
   openInEpoch3();
-  succeed(sendAll(17), 11);
+  respondWithSuccess(sendAll(17), 11);
   splitAndElect(3, 11);
   answerSequence(70);
   answerLookup(-2, 80);
@@ -420,7 +420,7 @@ TEST_F(Growth, PartsFailIfAnUncleanElectionHasLostEarlierRecords) {
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
   send("next");
   advance(5ms);
-  EXPECT_EQ(next().epoch, 1);
+  EXPECT_EQ(nextSentBatch().epoch, 1);
 }
 
 TEST_F(Growth, PartsFailIfTheNewLeaderHasOtherRecordsInPlaceOfTheEarlierOnes) {
@@ -438,8 +438,8 @@ TEST_F(Growth, OneDisconnectRetriesABatchUnchangedAndTheSecondSplitsIt) {
     network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
   }
   advance(1s);
-  TakenRequest again = take();
-  EXPECT_EQ(only(again).values.size(), 40U);
+  TakenRequest again = takeProduceRequest();
+  EXPECT_EQ(onlyBatchOf(again).values.size(), 40U);
   again.fail(ErrorCode::NetworkException);
   advance(1s);
   EXPECT_EQ(serve(), (std::vector{16, 16, 8}));
@@ -447,8 +447,8 @@ TEST_F(Growth, OneDisconnectRetriesABatchUnchangedAndTheSecondSplitsIt) {
 
 TEST_F(Growth, OneTimeoutSplitsEveryBatchInFlightAndThePartsFillTheWindow) {
   open();
-  succeed(sendAll(64));
-  succeed(sendAll(200));
+  respondWithSuccess(sendAll(64));
+  respondWithSuccess(sendAll(200));
   stored = sent;
   TakenRequest first = sendAll(160);
   advance(5ms);
@@ -456,19 +456,19 @@ TEST_F(Growth, OneTimeoutSplitsEveryBatchInFlightAndThePartsFillTheWindow) {
   first.fail(ErrorCode::RequestTimedOut);
   second.fail(ErrorCode::NetworkException);
   advance(200ms);
-  ASSERT_EQ(waiting(), 1U) << "the whole may be stored";
-  TakenRequest part = take();
+  ASSERT_EQ(pendingRequestCount(), 1U) << "the whole may be stored";
+  TakenRequest part = takeProduceRequest();
   clock.advance(2s);
-  succeed(std::move(part));
+  respondWithSuccess(std::move(part));
   stored += 16;
-  EXPECT_EQ(waiting(), 5U);
-  while (waiting() > 0) {
-    TakenRequest taken = take();
-    ASSERT_EQ(only(taken).values.size(), 16U);
-    EXPECT_EQ(only(taken).sequence, 1 + stored);
+  EXPECT_EQ(pendingRequestCount(), 5U);
+  while (pendingRequestCount() > 0) {
+    TakenRequest taken = takeProduceRequest();
+    ASSERT_EQ(onlyBatchOf(taken).values.size(), 16U);
+    EXPECT_EQ(onlyBatchOf(taken).sequence, 1 + stored);
     stored += 16;
     clock.advance(2s);
-    succeed(std::move(taken));
+    respondWithSuccess(std::move(taken));
   }
   EXPECT_EQ(stored, sent);
 }
@@ -488,7 +488,7 @@ TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedWholeSoThatItCanGetANewSequence) 
   old.fail(ErrorCode::RequestTimedOut);
   grown.fail(ErrorCode::NetworkException);
   advance(200ms);
-  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   stored = 77;
   advance(1s);
   serve();
@@ -501,25 +501,25 @@ TEST_F(Growth, ABatchIsRetriedWholeIfAnEarlierOneExpiredBeforeItsRequestTimedOut
   old.fail(ErrorCode::RequestTimedOut);
   grown.fail(ErrorCode::RequestTimedOut);
   advance(200ms);
-  EXPECT_EQ(next().values.size(), 40U) << "parts would fail, whether the broker has both batches or neither";
+  EXPECT_EQ(nextSentBatch().values.size(), 40U) << "parts would fail, whether the broker has both batches or neither";
 }
 
 TEST_F(Growth, AStoredBatchSucceedsOnceAnAcknowledgementHasClosedTheGapBeforeIt) {
   open();
-  succeed(sendAll(60), 1);
+  respondWithSuccess(sendAll(60), 1);
   TakenRequest old = sendAll(17);
   advance(100s);
   send("small");
   advance(10ms);
-  TakenRequest small = take();
+  TakenRequest small = takeProduceRequest();
   TakenRequest grown = sendAll(40);
   advance(21s);
   for (TakenRequest* lost : {&old, &small, &grown}) lost->fail(ErrorCode::RequestTimedOut);
   advance(31s);
-  take().fail(ErrorCode::RequestTimedOut);
+  takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   advance(1s);
-  succeed(take(), 78);
-  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithSuccess(takeProduceRequest(), 78);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   ASSERT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 0);
   answerLookup(-2, 119);
   answerLookup(-1, 119);
@@ -528,8 +528,8 @@ TEST_F(Growth, AStoredBatchSucceedsOnceAnAcknowledgementHasClosedTheGapBeforeIt)
 
 TEST_F(Growth, AnInvalidRecordFailsNoMoreRecordsThanBatchSizeHolds) {
   open();
-  refuse(sendAll(60), ErrorCode::InvalidRecord);
-  refuse(take(), ErrorCode::InvalidRecord);
+  respondWithError(sendAll(60), ErrorCode::InvalidRecord);
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidRecord);
   stored = 16;
   serve();
   EXPECT_EQ(resultsEndingIn("!INVALID_RECORD"), 16);
@@ -556,14 +556,14 @@ TEST_F(Growth, TenThousandPartitionsFitInTheDefaultMemoryAndTakeTurns) {
   advance(5ms);
   std::set<std::int32_t> served;
   while (served.size() < partitions) {
-    TakenRequest taken = take();
+    TakenRequest taken = takeProduceRequest();
     const bool isLast = partitions - served.size() < 1000;
     for (const SentBatch& batch : batchesOf(taken)) {
       ASSERT_TRUE(served.insert(batch.partition).second || isLast) << batch.partition << " had a second turn";
       fill(1, batch.partition);
     }
     clock.advance(5ms);
-    succeed(std::move(taken));
+    respondWithSuccess(std::move(taken));
   }
 }
 

@@ -90,7 +90,7 @@ class SenderHarness : public ::testing::Test {
       network.disconnect(network.pending().front().node, client::Channel::General, ErrorCode::Closed);
   }
 
-  [[nodiscard]] SendCallback remember(std::string value) {
+  [[nodiscard]] SendCallback recordingCallback(std::string value) {
     return [this, value = std::move(value)](const RecordMetadata& sent, const Error& error) {
       results.push_back(error ? value + "!" + std::string(errorName(error.code()))
                               : value + "@" + std::to_string(sent.offset));
@@ -98,7 +98,7 @@ class SenderHarness : public ::testing::Test {
   }
   /// Appends without driving the sender. On failure, runs the callback and returns false.
   bool append(const std::string& value, std::int32_t partition = 0, const std::string& topic = "t") {
-    SendCallback callback = remember(value);
+    SendCallback callback = recordingCallback(value);
     TimePoint deadline = clock.now();
     const auto appended = accumulator->append(*accumulator->topics().find(topic), partition,
                                               {.topic = topic, .value = asBytes(value)}, callback, deadline);
@@ -153,15 +153,15 @@ class SenderHarness : public ::testing::Test {
     }
     return batches;
   }
-  [[nodiscard]] static SentBatch only(const TakenRequest& taken) {
+  [[nodiscard]] static SentBatch onlyBatchOf(const TakenRequest& taken) {
     auto batches = batchesOf(taken);
     EXPECT_EQ(batches.size(), 1U);
     return batches.empty() ? SentBatch() : batches.front();
   }
   /// Returns the only batch of the oldest request, and leaves the request unanswered.
-  [[nodiscard]] SentBatch next() {
-    lookedAt_.push_back(take());
-    return only(lookedAt_.back());
+  [[nodiscard]] SentBatch nextSentBatch() {
+    lookedAt_.push_back(takeProduceRequest());
+    return onlyBatchOf(lookedAt_.back());
   }
   /// Returns a response for every partition in the request.
   [[nodiscard]] static ProduceResponse responseFor(const TakenRequest& taken, ErrorCode error,
@@ -180,16 +180,16 @@ class SenderHarness : public ::testing::Test {
     }
     return response;
   }
-  static void succeed(TakenRequest&& taken, std::int64_t baseOffset = 0) {
+  static void respondWithSuccess(TakenRequest&& taken, std::int64_t baseOffset = 0) {
     auto response = responseFor(taken, ErrorCode::None, baseOffset);
     taken.respond(std::move(response));
   }
-  static void refuse(TakenRequest&& taken, ErrorCode error) {
+  static void respondWithError(TakenRequest&& taken, ErrorCode error) {
     auto response = responseFor(taken, error);
     taken.respond(std::move(response));
   }
-  [[nodiscard]] TakenRequest take() { return network.take<ProduceRequest>(); }
-  [[nodiscard]] std::size_t waiting() const { return network.pending().size(); }
+  [[nodiscard]] TakenRequest takeProduceRequest() { return network.take<ProduceRequest>(); }
+  [[nodiscard]] std::size_t pendingRequestCount() const { return network.pending().size(); }
 
   RecordAccumulator::AppendResult lastAppended;
 

@@ -16,11 +16,11 @@ class Sender : public SenderHarness {
 TEST_F(Sender, SendsImmediatelyWithZeroLinger) {
   startPlain();
   send("a");
-  auto request = take();
+  auto request = takeProduceRequest();
   EXPECT_EQ(request.node, 1);
   EXPECT_EQ(request.request.acks, -1);
-  EXPECT_EQ(only(request).values, Strings{"a"});
-  succeed(std::move(request), 41);
+  EXPECT_EQ(onlyBatchOf(request).values, Strings{"a"});
+  respondWithSuccess(std::move(request), 41);
   EXPECT_EQ(results, Strings{"a@41"});
 }
 
@@ -30,11 +30,11 @@ TEST_F(Sender, BatchesRecordsThatArriveDuringLinger) {
   send("a");
   advance(4ms);
   send("b");
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(1ms);
-  auto request = take();
-  EXPECT_EQ(only(request).values, (Strings{"a", "b"}));
-  succeed(std::move(request), 10);
+  auto request = takeProduceRequest();
+  EXPECT_EQ(onlyBatchOf(request).values, (Strings{"a", "b"}));
+  respondWithSuccess(std::move(request), 10);
   EXPECT_EQ(results, (Strings{"a@10", "b@11"}));
 }
 
@@ -43,9 +43,9 @@ TEST_F(Sender, SendsAFullBatchWithoutLingering) {
   settings.batchSize = 300;
   startPlain();
   send(std::string(150, 'x'));
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   send(std::string(150, 'y'));
-  EXPECT_EQ(next().values, Strings{std::string(150, 'x')});
+  EXPECT_EQ(nextSentBatch().values, Strings{std::string(150, 'x')});
 }
 
 TEST_F(Sender, AFlushSendsWithoutLingering) {
@@ -55,7 +55,7 @@ TEST_F(Sender, AFlushSendsWithoutLingering) {
   accumulator->suspendLinger();
   sender->drive();
   accumulator->resumeLinger();
-  EXPECT_EQ(next().values, Strings{"a"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"a"});
 }
 
 TEST_F(Sender, ABatchThatIsOpenedDuringAFlushDoesNotLinger) {
@@ -63,7 +63,7 @@ TEST_F(Sender, ABatchThatIsOpenedDuringAFlushDoesNotLinger) {
   startPlain();
   accumulator->suspendLinger();
   send("a");
-  EXPECT_EQ(next().values, Strings{"a"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"a"});
   accumulator->resumeLinger();
 }
 
@@ -81,13 +81,13 @@ TEST_F(Sender, StopsWaitingForOldLeadersResponseAfterLeaderChange) {
   settings.maxInFlight = 1;
   startPlain({1, 1});
   send("a", 0);
-  EXPECT_EQ(next().values, Strings{"a"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"a"});
   send("b", 1);
-  EXPECT_EQ(waiting(), 0U) << "the batch should wait for the first response";
+  EXPECT_EQ(pendingRequestCount(), 0U) << "the batch should wait for the first response";
   const BatchQueue& queue = *lastAppended.queue;
   EXPECT_TRUE(queue.awaitsResponse());
   metadata.setTopic("t", {1, 2});
-  EXPECT_EQ(next().values, Strings{"b"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"b"});
   metadata.setTopic("t", {1, 3});
   EXPECT_FALSE(queue.awaitsResponse());
 }
@@ -96,14 +96,14 @@ TEST_F(Sender, KeepsAtMostMaxInFlightRequestsPerBroker) {
   settings.maxInFlight = 2;
   startPlain({1, 2});
   for (const char* value : {"a", "b", "c", "d"}) send(value, 0);
-  EXPECT_EQ(waiting(), 2U);
+  EXPECT_EQ(pendingRequestCount(), 2U);
   send("other broker", 1);
-  EXPECT_EQ(waiting(), 3U);
-  succeed(take());
-  EXPECT_EQ(waiting(), 3U) << "after a response, the waiting records should go out in one batch";
-  static_cast<void>(next());
-  static_cast<void>(next());
-  EXPECT_EQ(next().values, (Strings{"c", "d"}));
+  EXPECT_EQ(pendingRequestCount(), 3U);
+  respondWithSuccess(takeProduceRequest());
+  EXPECT_EQ(pendingRequestCount(), 3U) << "after a response, the waiting records should go out in one batch";
+  static_cast<void>(nextSentBatch());
+  static_cast<void>(nextSentBatch());
+  EXPECT_EQ(nextSentBatch().values, (Strings{"c", "d"}));
 }
 
 TEST_F(Sender, LetsSmallBatchesGrowWhileRequestsQueueAtTheBroker) {
@@ -111,28 +111,30 @@ TEST_F(Sender, LetsSmallBatchesGrowWhileRequestsQueueAtTheBroker) {
   startPlain({1, 1});
   send("alone");
   advance(1ms);
-  succeed(take());
-  for (int i = 0; i < 200 || waiting() != 0; ++i) {  // response time is proportional to the requests in flight
+  respondWithSuccess(takeProduceRequest());
+  for (int i = 0; i < 200 || pendingRequestCount() != 0;
+       ++i) {  // response time is proportional to the requests in flight
     if (i < 200) send("a");
     if (i < 200 && i % 5 != 4) continue;
-    while (waiting() != 0) {
+    while (pendingRequestCount() != 0) {
       advance(1ms);
-      succeed(take());
+      respondWithSuccess(takeProduceRequest());
     }
   }
   send("b");
-  ASSERT_EQ(waiting(), 1U);
+  ASSERT_EQ(pendingRequestCount(), 1U);
   std::size_t more = 0;
-  while (waiting() == 1 + more && more < 3) {
+  while (pendingRequestCount() == 1 + more && more < 3) {
     send("c" + std::to_string(more));
     ++more;
   }
-  ASSERT_LE(waiting(), 2U) << "should have one request in flight, occasionally two";
-  const std::size_t inFlight = waiting();
+  ASSERT_LE(pendingRequestCount(), 2U) << "should have one request in flight, occasionally two";
+  const std::size_t inFlight = pendingRequestCount();
   send(std::string(900, 'x'), 1);
   send(std::string(900, 'y'), 1);
-  EXPECT_EQ(waiting(), inFlight + 1) << "a full batch should be sent immediately, along with the small ones";
-  while (waiting() != 0) succeed(take());
+  EXPECT_EQ(pendingRequestCount(), inFlight + 1)
+      << "a full batch should be sent immediately, along with the small ones";
+  while (pendingRequestCount() != 0) respondWithSuccess(takeProduceRequest());
   EXPECT_EQ(results.back().substr(0, 1), "y");
 }
 
@@ -141,12 +143,12 @@ TEST_F(Sender, PutsBatchesOfSeveralPartitionsIntoOneRequest) {
   startPlain({1, 1, 2});
   for (std::int32_t partition : {0, 1, 2}) send("v" + std::to_string(partition), partition);
   advance(5ms);
-  EXPECT_EQ(waiting(), 2U);
-  auto first = take();
-  auto second = take();
+  EXPECT_EQ(pendingRequestCount(), 2U);
+  auto first = takeProduceRequest();
+  auto second = takeProduceRequest();
   EXPECT_EQ(batchesOf(first).size() + batchesOf(second).size(), 3U);
-  succeed(std::move(first));
-  succeed(std::move(second));
+  respondWithSuccess(std::move(first));
+  respondWithSuccess(std::move(second));
 }
 
 TEST_F(Sender, SendsOneBatchPerRequestIfTwoExceedMaxRequestSize) {
@@ -156,7 +158,7 @@ TEST_F(Sender, SendsOneBatchPerRequestIfTwoExceedMaxRequestSize) {
   startPlain({1, 1, 1});
   for (std::int32_t partition : {0, 1, 2}) send(std::string(1200, 'x'), partition);
   advance(5ms);
-  EXPECT_EQ(waiting(), 3U);
+  EXPECT_EQ(pendingRequestCount(), 3U);
 }
 
 TEST_F(Sender, MaxRequestSizeLimitsTheSumOfAllBatches) {
@@ -167,10 +169,10 @@ TEST_F(Sender, MaxRequestSizeLimitsTheSumOfAllBatches) {
   for (std::int32_t partition = 0; partition < 7; ++partition) send(std::string(1000, 'x'), partition);
   advance(5ms);
   std::vector<std::size_t> batchCounts;
-  while (waiting() > 0) {
-    auto request = take();
+  while (pendingRequestCount() > 0) {
+    auto request = takeProduceRequest();
     batchCounts.push_back(batchesOf(request).size());
-    succeed(std::move(request));
+    respondWithSuccess(std::move(request));
   }
   EXPECT_EQ(batchCounts, (std::vector<std::size_t>{3, 3, 1}));
 }
@@ -181,28 +183,28 @@ TEST_F(Sender, ABatchFollowsANewLeaderWhileTheOldOneIsConnecting) {
   send("a");
   send("b");
   metadata.setTopic("t", {2}, 1);
-  ASSERT_EQ(waiting(), 2U);
+  ASSERT_EQ(pendingRequestCount(), 2U);
   network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
-  EXPECT_EQ(next().values, (Strings{"a", "b"}));
+  EXPECT_EQ(nextSentBatch().values, (Strings{"a", "b"}));
 }
 
 TEST_F(Sender, WaitsForTheReconnectBackoffAndForThrottling) {
   startPlain();
   network.setStatus(1, client::Channel::General, {.retryAt = clock.now() + 50ms});
   send("a");
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   network.setStatus(1, client::Channel::General, {.ready = true, .throttledUntil = clock.now() + 80ms});
   advance(50ms);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(30ms);
-  EXPECT_EQ(next().values, Strings{"a"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"a"});
 }
 
 TEST_F(Sender, ReportsUnknownOffsetWithAcksZero) {
   settings.acks = Acks::None;
   startPlain();
   send("a");
-  auto request = take();
+  auto request = takeProduceRequest();
   EXPECT_FALSE(request.options().expectsResponse);
   request.respond({});
   EXPECT_EQ(results, Strings{"a@-1"});
@@ -211,12 +213,12 @@ TEST_F(Sender, ReportsUnknownOffsetWithAcksZero) {
 TEST_F(Sender, RetriesWithBackoffAndReportsOnce) {
   startPlain();
   send("a");
-  refuse(take(), ErrorCode::NotEnoughReplicas);
-  EXPECT_EQ(waiting(), 0U);
+  respondWithError(takeProduceRequest(), ErrorCode::NotEnoughReplicas);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(79ms);
-  EXPECT_EQ(waiting(), 0U) << "should wait at least 100 ms minus 20 % jitter";
+  EXPECT_EQ(pendingRequestCount(), 0U) << "should wait at least 100 ms minus 20 % jitter";
   advance(41ms);
-  succeed(take(), 3);
+  respondWithSuccess(takeProduceRequest(), 3);
   EXPECT_EQ(results, Strings{"a@3"});
 }
 
@@ -225,13 +227,13 @@ TEST_F(Sender, WarnsOnceAboutRejectionsThatLastFiveSeconds) {
   startPlain();
   send("a");
   for (int attempt = 0; attempt < 8; ++attempt) {
-    refuse(take(), ErrorCode::KafkaStorageError);
+    respondWithError(takeProduceRequest(), ErrorCode::KafkaStorageError);
     EXPECT_EQ(warnings.size(), attempt < 5 ? 0U : 1U);
     metadata.setTopic("t", {1}, 1);
     advance(1200ms);
   }
   EXPECT_THAT(warnings.front(), ::testing::StartsWith("cannot send to t-0 for 6 s: broker 1: "));
-  succeed(take());
+  respondWithSuccess(takeProduceRequest());
 }
 
 /// As in Kafka, retry.backoff.max.ms also limits the first wait.
@@ -240,9 +242,9 @@ TEST_F(Sender, CapsFirstBackoffAtRetryBackoffMax) {
   settings.retryBackoffMax = 1000ms;
   startPlain();
   send("a");
-  take().fail(ErrorCode::NetworkException);
+  takeProduceRequest().fail(ErrorCode::NetworkException);
   advance(1200ms);
-  succeed(take());
+  respondWithSuccess(takeProduceRequest());
 }
 
 /// A topic's metadata expires metadata.max.idle.ms after the last send(), but a batch may wait longer.
@@ -250,23 +252,23 @@ TEST_F(Sender, RetryKeepsTopicMetadataFromExpiring) {
   startPlain({1});
   send("a");
   metadata.touched.clear();
-  take().fail(ErrorCode::NetworkException);
+  takeProduceRequest().fail(ErrorCode::NetworkException);
   EXPECT_EQ(metadata.touched, Strings{"t"});
   metadata.touched.clear();
   metadata.setTopic("t", {-1}, 1);
   advance(200ms);
   EXPECT_FALSE(metadata.touched.empty()) << "should keep the topic in use while the partition has no leader";
   metadata.setTopic("t", {2}, 2);
-  succeed(take());
+  respondWithSuccess(takeProduceRequest());
 }
 
 TEST_F(Sender, GivesUpAfterTheLastRetry) {
   settings.retries = 1;
   startPlain();
   send("a");
-  take().fail(ErrorCode::NetworkException);
+  takeProduceRequest().fail(ErrorCode::NetworkException);
   advance(200ms);
-  take().fail(ErrorCode::NetworkException);
+  takeProduceRequest().fail(ErrorCode::NetworkException);
   EXPECT_EQ(results, Strings{"a!NETWORK_EXCEPTION"});
 }
 
@@ -283,13 +285,13 @@ TEST_F(Sender, CountsRecordsWithAndWithoutCallbacks) {
     advance(5ms);
   };
   sendTwo("a");
-  succeed(take());
+  respondWithSuccess(takeProduceRequest());
   EXPECT_EQ(sender->metrics().total.sent, 2U);
   EXPECT_EQ(sender->metrics().total.errors, 0U);
   sendTwo("b");
-  refuse(take(), ErrorCode::NotLeaderOrFollower);
+  respondWithError(takeProduceRequest(), ErrorCode::NotLeaderOrFollower);
   advance(200ms);
-  refuse(take(), ErrorCode::NotLeaderOrFollower);
+  respondWithError(takeProduceRequest(), ErrorCode::NotLeaderOrFollower);
   const SendReport report = sender->metrics();
   EXPECT_EQ(report.total.retries, 2U);
   EXPECT_EQ(report.total.errors, 2U) << "should also count the record without a callback";
@@ -325,7 +327,7 @@ TEST_F(Sender, EachBatchExpiresAtItsOwnTime) {
 TEST_F(Sender, DoesNotRetryPermanentErrors) {
   startPlain();
   send("a");
-  refuse(take(), ErrorCode::TopicAuthorizationFailed);
+  respondWithError(takeProduceRequest(), ErrorCode::TopicAuthorizationFailed);
   EXPECT_EQ(results, Strings{"a!TOPIC_AUTHORIZATION_FAILED"});
 }
 
@@ -333,21 +335,21 @@ TEST_F(Sender, TimeoutRefreshesMetadataAndRetriesOnNewLeader) {
   startPlain({1});
   send("a");
   const int before = metadata.updatesRequested;
-  auto request = take();
+  auto request = takeProduceRequest();
   request.fail(Error(ErrorCode::RequestTimedOut, "no response in time"));
   EXPECT_GT(metadata.updatesRequested, before) << "the broker may be frozen and no longer the leader";
   metadata.setTopic("t", {2}, 1);
   advance(200ms);
-  auto second = take();
+  auto second = takeProduceRequest();
   EXPECT_EQ(second.node, 2);
-  succeed(std::move(second));
+  respondWithSuccess(std::move(second));
   EXPECT_EQ(results, Strings{"a@0"});
 }
 
 TEST_F(Sender, TimeoutRefreshesMetadataEvenIfEveryBatchHasExpired) {
   startPlain();
   send("a");
-  auto request = take();
+  auto request = takeProduceRequest();
   advance(settings.deliveryTimeout);
   ASSERT_EQ(results, Strings{"a!REQUEST_TIMED_OUT"});
   const int before = metadata.updatesRequested;
@@ -358,20 +360,20 @@ TEST_F(Sender, TimeoutRefreshesMetadataEvenIfEveryBatchHasExpired) {
 TEST_F(Sender, RefreshesMetadataAndRetriesOnNewLeaderWithoutBackoff) {
   startPlain({1});
   send("a");
-  auto request = take();
+  auto request = takeProduceRequest();
   metadata.setTopic("t", {2}, 1);
-  refuse(std::move(request), ErrorCode::NotLeaderOrFollower);
+  respondWithError(std::move(request), ErrorCode::NotLeaderOrFollower);
   EXPECT_GE(metadata.updatesRequested, 1);
-  auto second = take();
+  auto second = takeProduceRequest();
   EXPECT_EQ(second.node, 2);
-  succeed(std::move(second));
+  respondWithSuccess(std::move(second));
   EXPECT_EQ(results, Strings{"a@0"});
 }
 
 TEST_F(Sender, ForwardsLeaderHintFromResponse) {
   startPlain({1});
   send("a");
-  auto request = take();
+  auto request = takeProduceRequest();
   auto response = responseFor(request, ErrorCode::NotLeaderOrFollower);
   response.responses[0].partitionResponses[0].currentLeader.leaderId = 5;
   response.responses[0].partitionResponses[0].currentLeader.leaderEpoch = 9;
@@ -387,15 +389,15 @@ TEST_F(Sender, MaxInFlightOfOnePreservesOrderAcrossLeaderChange) {
   startPlain({1});
   send("a");
   send("b");
-  auto first = take();
+  auto first = takeProduceRequest();
   metadata.setTopic("t", {2}, 1);
   sender->drive();
-  EXPECT_EQ(waiting(), 0U) << "the partition is muted while its batch is in flight";
-  refuse(std::move(first), ErrorCode::NotLeaderOrFollower);
-  auto again = take();
-  EXPECT_EQ(only(again).values, Strings{"a"});
-  succeed(std::move(again));
-  EXPECT_EQ(next().values, Strings{"b"});
+  EXPECT_EQ(pendingRequestCount(), 0U) << "the partition is muted while its batch is in flight";
+  respondWithError(std::move(first), ErrorCode::NotLeaderOrFollower);
+  auto again = takeProduceRequest();
+  EXPECT_EQ(onlyBatchOf(again).values, Strings{"a"});
+  respondWithSuccess(std::move(again));
+  EXPECT_EQ(nextSentBatch().values, Strings{"b"});
 }
 
 TEST_F(Sender, ExpiresABatchThatWaitedForALeader) {
@@ -413,7 +415,7 @@ TEST_F(Sender, BatchThatExpiresInFlightKeepsItsMemoryUntilRequestCompletes) {
   settings.bufferMemory = 1000;
   startPlain();
   send("a");
-  auto request = take();
+  auto request = takeProduceRequest();
   const Buffer onTheWire = request.request.topicData[0].partitionData[0].records->buffer();
   const std::vector<std::byte> before(onTheWire.view().begin(), onTheWire.view().end());
   advance(settings.deliveryTimeout);
@@ -421,7 +423,7 @@ TEST_F(Sender, BatchThatExpiresInFlightKeepsItsMemoryUntilRequestCompletes) {
   EXPECT_EQ(accumulator->pool().available(), 0) << "the memory should still count as used";
   EXPECT_FALSE(append("b")) << "no other batch should get the memory";
   EXPECT_EQ(std::vector<std::byte>(onTheWire.view().begin(), onTheWire.view().end()), before);
-  succeed(std::move(request), 5);
+  respondWithSuccess(std::move(request), 5);
   EXPECT_EQ(results, (Strings{"a!REQUEST_TIMED_OUT", "b!BUFFER_EXHAUSTED"}))
       << "the late response should not report a second result";
 }
@@ -434,7 +436,7 @@ TEST_F(Sender, DoesNotSendBatchThatExpiredWhileConnecting) {
   EXPECT_EQ(results, Strings{"a!REQUEST_TIMED_OUT"});
   network.setReady(1, true);
   network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
 }
 
 TEST_F(Sender, SplitsBatchRejectedAsTooLarge) {
@@ -442,16 +444,16 @@ TEST_F(Sender, SplitsBatchRejectedAsTooLarge) {
   startPlain();
   for (const char* value : {"a", "b", "c", "d"}) send(value + std::string(100, '.'));
   advance(5ms);
-  refuse(take(), ErrorCode::MessageTooLarge);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   advance(5ms);
   std::size_t records = 0;
   std::int64_t offset = 0;
-  while (waiting() > 0) {
-    auto request = take();
-    const std::size_t count = only(request).values.size();
+  while (pendingRequestCount() > 0) {
+    auto request = takeProduceRequest();
+    const std::size_t count = onlyBatchOf(request).values.size();
     EXPECT_LE(count, 2U);
     records += count;
-    succeed(std::move(request), offset);
+    respondWithSuccess(std::move(request), offset);
     offset += static_cast<std::int64_t>(count);
   }
   EXPECT_EQ(records, 4U);
@@ -468,7 +470,7 @@ TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
     detail::BytesRecord record{.topic = "t", .timestamp = 9000 - static_cast<std::int64_t>(i), .headers = {headers, i}};
     if (i != 1) record.key = asBytes("key");
     if (i != 2) record.value = asBytes(value);
-    SendCallback callback = remember("record");
+    SendCallback callback = recordingCallback("record");
     TimePoint deadline = clock.now();
     ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, record, callback, deadline));
   }
@@ -485,14 +487,14 @@ TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
   };
   sender->drive();
   Strings before;
-  auto whole = take();
+  auto whole = takeProduceRequest();
   describe(whole, before);
-  refuse(std::move(whole), ErrorCode::MessageTooLarge);
+  respondWithError(std::move(whole), ErrorCode::MessageTooLarge);
   Strings after;
-  while (waiting() > 0) {
-    auto part = take();
+  while (pendingRequestCount() > 0) {
+    auto part = takeProduceRequest();
     describe(part, after);
-    succeed(std::move(part));
+    respondWithSuccess(std::move(part));
   }
   EXPECT_EQ(before.size(), 4U);
   EXPECT_EQ(after, before);
@@ -501,7 +503,7 @@ TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
 TEST_F(Sender, FailsSingleRecordThatIsTooLarge) {
   startPlain();
   send("a");
-  refuse(take(), ErrorCode::MessageTooLarge);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   EXPECT_EQ(results, Strings{"a!MESSAGE_TOO_LARGE"});
 }
 
@@ -511,7 +513,7 @@ TEST_F(Sender, InvalidRecordFailsEveryRecordInItsBatch) {
   send("good");
   send("bad");
   advance(5ms);
-  auto request = take();
+  auto request = takeProduceRequest();
   auto response = responseFor(request, ErrorCode::InvalidRecord);
   response.responses[0].partitionResponses[0].recordErrors = {{.batchIndex = 1, .batchIndexErrorMessage = "no key"}};
   request.respond(response);
@@ -521,7 +523,7 @@ TEST_F(Sender, InvalidRecordFailsEveryRecordInItsBatch) {
 TEST_F(Sender, SingleInvalidRecordGetsTheBatchErrorCode) {
   startPlain();
   send("old");
-  auto request = take();
+  auto request = takeProduceRequest();
   auto response = responseFor(request, ErrorCode::InvalidTimestamp);
   response.responses[0].partitionResponses[0].recordErrors = {{.batchIndex = 0, .batchIndexErrorMessage = "too old"}};
   request.respond(response);
@@ -543,7 +545,7 @@ TEST_F(Sender, CompressibleBatchStopsGrowingWhenMemoryIsExhausted) {
   accumulator->suspendLinger();
   sender->drive();
   accumulator->resumeLinger();
-  EXPECT_EQ(next().values.size(), taken);
+  EXPECT_EQ(nextSentBatch().values.size(), taken);
 }
 
 TEST_F(Sender, SendingThreadCompressesABatchWhenIoThreadFallsBehind) {
@@ -569,7 +571,7 @@ TEST_F(Sender, SendingThreadCompressesABatchWhenIoThreadFallsBehind) {
   accumulator->suspendLinger();
   sender->drive();
   accumulator->resumeLinger();
-  for (const std::string& value : values) EXPECT_EQ(next().values, Strings{value});
+  for (const std::string& value : values) EXPECT_EQ(nextSentBatch().values, Strings{value});
   EXPECT_LT(accumulator->pool().available(), static_cast<std::int64_t>(settings.bufferMemory))
       << "batches should count as used memory until they are answered";
 }
@@ -595,7 +597,7 @@ TEST_F(Sender, CallbackMaySendAndThrow) {
   auto request = network.take<ProduceRequest>();
   auto response = responseFor(request, ErrorCode::None);
   request.respond(response);
-  EXPECT_EQ(next().values, Strings{"from the callback"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"from the callback"});
 }
 
 TEST_F(Sender, ABrokerThatRefusesConnectionsIsAvoidedOnlyWithAdaptivePartitioning) {
@@ -618,20 +620,20 @@ TEST_F(Sender, ABrokerThatRefusesConnectionsIsAvoidedOnlyWithAdaptivePartitionin
 TEST_F(Sender, ANewLeaderEndsABackoffThatHasBegun) {
   startPlain({1});
   send("a");
-  refuse(take(), ErrorCode::NotLeaderOrFollower);
+  respondWithError(takeProduceRequest(), ErrorCode::NotLeaderOrFollower);
   metadata.setTopic("t", {2}, 1);
-  EXPECT_EQ(waiting(), 1U);
+  EXPECT_EQ(pendingRequestCount(), 1U);
 }
 
 TEST_F(Sender, ABatchUsesNoRetriesWhileItsTopicIsUnknown) {
   startPlain();
   send("a");
-  refuse(take(), ErrorCode::UnknownTopicOrPartition);
+  respondWithError(takeProduceRequest(), ErrorCode::UnknownTopicOrPartition);
   metadata.setError("t", ErrorCode::UnknownTopicOrPartition);
   advance(5s);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   metadata.setTopic("t", {1});
-  EXPECT_EQ(next().values, Strings{"a"});
+  EXPECT_EQ(nextSentBatch().values, Strings{"a"});
 }
 
 TEST_F(Sender, WithOneRequestInFlightNothingIsSentBeforeTheCallbacksOfAFailure) {
@@ -639,13 +641,13 @@ TEST_F(Sender, WithOneRequestInFlightNothingIsSentBeforeTheCallbacksOfAFailure) 
   startPlain();
   SendCallback callback = [&](const RecordMetadata&, const Error&) {
     send("b");  // as another thread could
-    EXPECT_EQ(waiting(), 0U);
+    EXPECT_EQ(pendingRequestCount(), 0U);
   };
   TimePoint deadline = clock.now();
   ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t"}, callback, deadline));
   sender->drive();
-  refuse(take(), ErrorCode::InvalidRecord);
-  EXPECT_EQ(next().values, Strings{"b"});
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidRecord);
+  EXPECT_EQ(nextSentBatch().values, Strings{"b"});
 }
 
 }  // namespace

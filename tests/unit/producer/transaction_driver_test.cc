@@ -83,9 +83,9 @@ class Transactions : public SenderHarness {
   }
   /// Returns "id/epoch/sequence".
   std::string respondToProduce() {
-    TakenRequest taken = take();
-    const SentBatch batch = only(taken);
-    succeed(std::move(taken));
+    TakenRequest taken = takeProduceRequest();
+    const SentBatch batch = onlyBatchOf(taken);
+    respondWithSuccess(std::move(taken));
     return fmt::format("{}/{}/{}", batch.producerId, batch.epoch, batch.sequence);
   }
   std::string produce(bool addsPartition = false) {
@@ -102,10 +102,10 @@ class Transactions : public SenderHarness {
     for (int i = 0; i < 40; ++i) append(std::string(1000, 'x'));
     sender->drive();
     advance(30s);
-    take().fail(ErrorCode::RequestTimedOut);
+    takeProduceRequest().fail(ErrorCode::RequestTimedOut);
     EXPECT_EQ(call(Call::Commit), kPending);
     advance(200ms);
-    return take();
+    return takeProduceRequest();
   }
   void endAndBegin(Call how) {
     EXPECT_EQ(call(how), kPending);
@@ -126,15 +126,15 @@ TEST_F(Transactions, V2CommitsWithTwoRequestsAndDoesNotLinger) {
   send("a");
   EXPECT_EQ(call(Call::Commit), kPending);
   EXPECT_FALSE(append("late"));
-  TakenRequest taken = take();
+  TakenRequest taken = takeProduceRequest();
   ASSERT_TRUE(taken);
   EXPECT_EQ(taken.options().minVersion, 12);
   EXPECT_EQ(taken.request.transactionalId, "id");
-  EXPECT_EQ(waiting(), 0U) << "EndTxn must wait for the records";
-  succeed(std::move(taken));
+  EXPECT_EQ(pendingRequestCount(), 0U) << "EndTxn must wait for the records";
+  respondWithSuccess(std::move(taken));
   EXPECT_EQ(respondToEnd(), "v5 to 10: commit epoch 5");
   EXPECT_EQ(call(Call::Commit), kOk);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
 }
 
 TEST_F(Transactions, V2PausesAfterACommitOnceTheBrokerHasHeldTwoTransactions) {
@@ -143,14 +143,14 @@ TEST_F(Transactions, V2PausesAfterACommitOnceTheBrokerHasHeldTwoTransactions) {
   for (int i = 0; i < 2; ++i) {
     endAndBegin(Call::Commit);
     send("held");
-    ASSERT_EQ(waiting(), 1U);
+    ASSERT_EQ(pendingRequestCount(), 1U);
     advance(20ms);
     respondToProduce();
   }
   endAndBegin(Call::Commit);
   send("early");
   EXPECT_EQ(call(Call::Commit), kPending);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(MarkerPause::kStep);
   EXPECT_THAT(respondToProduce(), ::testing::StartsWith("7/6/"));
   EXPECT_EQ(respondToEnd(), "v5 to 10: commit epoch 6");
@@ -160,11 +160,11 @@ TEST_F(Transactions, V1AddsEachPartitionOncePerTransactionAndKeepsItsSequences) 
   open(1);
   append("a", 0);
   send("b", 1);
-  EXPECT_EQ(waiting(), 1U);
+  EXPECT_EQ(pendingRequestCount(), 1U);
   EXPECT_THAT(respondToAdd(), ElementsAre(0, 1));
-  ASSERT_EQ(waiting(), 1U);
+  ASSERT_EQ(pendingRequestCount(), 1U);
   EXPECT_EQ(network.pending().front().call->maxVersion(), 11);
-  succeed(take());
+  respondWithSuccess(takeProduceRequest());
   EXPECT_EQ(produce(), "7/5/1");
   endAndBegin(Call::Commit);
   EXPECT_EQ(produce(true), "7/5/2");
@@ -179,7 +179,7 @@ TEST_F(Transactions, IllegalCallsAreRejectedAndEmptyTransactionsSendNothing) {
   EXPECT_FALSE(append("a"));
   EXPECT_EQ(call(Call::Begin), kOk);
   EXPECT_EQ(call(Call::Abort), kOk);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
 }
 
 TEST_F(Transactions, InitCanBeRepeatedAfterAnAuthorizationFailure) {
@@ -198,7 +198,7 @@ TEST_F(Transactions, ADeniedEpochBumpFailsOneTransactionAndIsRepeated) {
   open(1);
   send("a");
   respondToAdd();
-  refuse(take(), ErrorCode::InvalidRecord);
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidRecord);
   endAndBegin(Call::Abort);
   send("b");
   network.take<InitProducerIdRequest>().respond({.errorCode = ErrorCode::TransactionalIdAuthorizationFailed});
@@ -229,7 +229,7 @@ TEST_F(Transactions, TheRecordThatEndsTheProducerGetsAFatalError) {
   TimePoint deadline = clock.now();
   ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t"}, callback, deadline));
   sender->drive();
-  refuse(take(), ErrorCode::ClusterAuthorizationFailed);
+  respondWithError(takeProduceRequest(), ErrorCode::ClusterAuthorizationFailed);
   EXPECT_TRUE(result.fatal());
 }
 
@@ -238,12 +238,12 @@ TEST_F(Transactions, TheFirstBatchToARecreatedTopicGoesAloneAndKeepsItsSequence)
   open(1);
   EXPECT_EQ(produce(true), "7/5/0");
   send("late");
-  TakenRequest late = take();
+  TakenRequest late = takeProduceRequest();
   metadata.setTopic("t", {1, 1}, 0, Uuid{1, 2});
-  succeed(std::move(late));
+  respondWithSuccess(std::move(late));
   send("b");
   send("c");
-  EXPECT_EQ(waiting(), 1U);
+  EXPECT_EQ(pendingRequestCount(), 1U);
   EXPECT_EQ(respondToProduce(), "7/5/2");
   EXPECT_EQ(respondToProduce(), "7/5/3");
 }
@@ -251,11 +251,11 @@ TEST_F(Transactions, TheFirstBatchToARecreatedTopicGoesAloneAndKeepsItsSequence)
 TEST_F(Transactions, LateRequestsOfAnEarlierEpochDoNotAffectTheNextTransaction) {
   open(2);
   send("a");
-  TakenRequest late = take();
+  TakenRequest late = takeProduceRequest();
   advance(settings.deliveryTimeout);
   EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable) << "a timeout would tell the application to retry";
   endAndBegin(Call::Abort);
-  refuse(std::move(late), ErrorCode::InvalidProducerEpoch);
+  respondWithError(std::move(late), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(produce(), "7/6/0");
   endAndBegin(Call::Commit);
 }
@@ -270,7 +270,7 @@ TEST_F(Transactions, V1BumpsTheEpochWhenALostEndTxnMayStillArrive) {
   send("b");
   auto bump = network.take<InitProducerIdRequest>();
   EXPECT_EQ(bump.request.producerEpoch, 5);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   bump.respond({.producerId = 7, .producerEpoch = 6});
   respondToAdd();
   EXPECT_EQ(respondToProduce(), "7/6/0");
@@ -280,7 +280,7 @@ TEST_F(Transactions, V1RetriesQuicklyWhileTheOldMarkersAreWritten) {
   open(1);
   send("a");
   respondToAdd(ErrorCode::ConcurrentTransactions);
-  EXPECT_EQ(waiting(), 0U);
+  EXPECT_EQ(pendingRequestCount(), 0U);
   advance(1ms);
   respondToAdd();
   EXPECT_EQ(respondToProduce(), "7/5/0");
@@ -293,7 +293,7 @@ TEST_F(Transactions, V2PipelinesANewEpochAndRetriesQuicklyWhileTheOldMarkersAreW
   endAndBegin(Call::Commit);
   send("b");
   send("c");
-  refuse(take(), ErrorCode::ConcurrentTransactions);
+  respondWithError(takeProduceRequest(), ErrorCode::ConcurrentTransactions);
   network.take<ProduceRequest>().fail(ErrorCode::OutOfOrderSequenceNumber);
   advance(1ms);
   EXPECT_EQ(respondToProduce(), "7/6/0");
@@ -329,7 +329,7 @@ TEST_F(Transactions, ATimedOutV2ProducerAbortsAndContinues) {
   open(2);
   send("a");
   EXPECT_EQ(call(Call::Commit), kPending);
-  refuse(take(), ErrorCode::InvalidProducerEpoch);
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidProducerEpoch);
   const Error error = transactions->call(Call::Commit);
   EXPECT_TRUE(error.abortable() && !error.fatal());
   EXPECT_THAT(error.message(), HasSubstr("INVALID_PRODUCER_EPOCH"));
@@ -347,7 +347,7 @@ TEST_F(Transactions, ATimedOutV1ProducerIsFenced) {
   open(1);
   send("a");
   respondToAdd();
-  refuse(take(), ErrorCode::InvalidProducerEpoch);
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(call(Call::Abort), kPending);
   EXPECT_EQ(respondToEnd(ErrorCode::InvalidProducerEpoch), "v4 to 10: abort epoch 5");
   for (const Call any : {Call::Abort, Call::Begin, Call::Init}) EXPECT_EQ(call(any), ErrorCode::ProducerFenced);
@@ -358,7 +358,7 @@ TEST_F(Transactions, V1GetsANewEpochFromTheCoordinatorAfterASequenceGap) {
   open(1);
   produce(true);
   send("b");
-  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   endAndBegin(Call::Abort);
   respondToProducerId(7, 9);
   EXPECT_EQ(produce(true), "7/9/0");
@@ -368,20 +368,20 @@ TEST_F(Transactions, ASequenceGapIsFatalIfTheCoordinatorCannotBumpTheEpoch) {
   open(0, 2);
   send("a");
   respondToAdd();
-  refuse(take(), ErrorCode::InvalidRecord);
+  respondWithError(takeProduceRequest(), ErrorCode::InvalidRecord);
   EXPECT_EQ(call(Call::Abort), ErrorCode::UnsupportedVersion);
 }
 
 TEST_F(Transactions, AbortDropsQueuedRecordsAndWaitsForThoseInFlight) {
   open(2);
   send("a");
-  TakenRequest inFlight = take();
+  TakenRequest inFlight = takeProduceRequest();
   append("b", 1);
   EXPECT_EQ(call(Call::Abort), kPending);
   advance(0ms);
   EXPECT_THAT(results, ElementsAre("b!" + std::string(errorName(kDroppedRecord))));
-  EXPECT_EQ(waiting(), 0U);
-  succeed(std::move(inFlight));
+  EXPECT_EQ(pendingRequestCount(), 0U);
+  respondWithSuccess(std::move(inFlight));
   EXPECT_EQ(respondToEnd(), "v5 to 10: abort epoch 5");
 }
 
@@ -475,21 +475,21 @@ TEST_F(Transactions, WaitingForMarkersDoesNotUseUpRetries) {
   open(2);
   send("a");
   for (int i = 0; i < 4; ++i) {
-    refuse(take(), ErrorCode::ConcurrentTransactions);
+    respondWithError(takeProduceRequest(), ErrorCode::ConcurrentTransactions);
     advance(10ms);
   }
   EXPECT_EQ(respondToProduce(), "7/5/0");
 }
 
 TEST_F(Transactions, CommitsThePartsOfABatchThatTimedOut) {
-  succeed(splitAfterTimeout());
+  respondWithSuccess(splitAfterTimeout());
   EXPECT_EQ(respondToProduce(), "7/5/17");
   EXPECT_EQ(respondToProduce(), "7/5/33");
   EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
 }
 
 TEST_F(Transactions, CommitsABatchThatArrivedLateOnceItIsReplicated) {
-  refuse(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
   protocol::ListOffsetsResponse response;
   response.topics.push_back({.name = "t", .partitions = {{.offset = 41}}});
   for (int i = 0; i < 2; ++i) network.take<protocol::ListOffsetsRequest>().respond(response);
@@ -499,8 +499,8 @@ TEST_F(Transactions, CommitsABatchThatArrivedLateOnceItIsReplicated) {
 TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {
   TakenRequest part = splitAfterTimeout();
   metadata.setTopic("t", {2, 2}, 1);
-  refuse(std::move(part), ErrorCode::NotLeaderOrFollower);
-  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(std::move(part), ErrorCode::NotLeaderOrFollower);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   protocol::OffsetForLeaderEpochResponse response;
   response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = 0, .endOffset = 0}}});
   network.take<protocol::OffsetForLeaderEpochRequest>().respond(response);
@@ -530,16 +530,16 @@ TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
   open(0, 1);
   EXPECT_EQ(produce(true), "7/5/0");  // at offset 0, like every batch here
   send("b");
-  TakenRequest first = take();
+  TakenRequest first = takeProduceRequest();
   send("c");
-  TakenRequest second = take();
+  TakenRequest second = takeProduceRequest();
   forget(std::move(first), 1);
   EXPECT_FALSE(network.find<protocol::ProduceRequest>()) << "a batch on the wire must keep its sequence";
   forget(std::move(second), 1);
   EXPECT_EQ(respondToProduce(), "7/5/0");
   EXPECT_EQ(respondToProduce(), "7/5/1");
   send("d");
-  forget(take(), 0);
+  forget(takeProduceRequest(), 0);
   EXPECT_EQ(call(Call::Commit), ErrorCode::UnsupportedVersion);
 }
 
@@ -547,7 +547,7 @@ TEST_F(Transactions, V1AbortsOnlyAfterTheRetryOfABatchThatMayStillArrive) {
   open(1);
   produce(true);
   send("late");
-  take().fail(ErrorCode::RequestTimedOut);
+  takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   append("unsent");
   EXPECT_EQ(call(Call::Abort), kPending);
   advance(1s);
@@ -561,9 +561,9 @@ TEST_F(Transactions, TheBatchAfterARejectedOneIsAbortable) {
   produce();
   send("b");
   send("c");
-  TakenRequest b = take(), c = take();
-  refuse(std::move(b), ErrorCode::InvalidRecord);
-  refuse(std::move(c), ErrorCode::OutOfOrderSequenceNumber);
+  TakenRequest b = takeProduceRequest(), c = takeProduceRequest();
+  respondWithError(std::move(b), ErrorCode::InvalidRecord);
+  respondWithError(std::move(c), ErrorCode::OutOfOrderSequenceNumber);
   advance(0ms);
   EXPECT_EQ(results.back(), "c!TRANSACTION_ABORTABLE");
 }

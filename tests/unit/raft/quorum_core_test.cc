@@ -156,7 +156,8 @@ TEST_F(QuorumCoreTest, ACommitRequiresDurableCopiesOnAMajority) {
   lead(1);
   grow(5, 1);
   EXPECT_EQ(core->highWatermark(), 0);
-  epochs.back() = last = {9, 1};  // written, not synced
+  last = {9, 1};  // written, not synced
+  epochs.back() = last;
   (void)fetch(2, 9, 1);
   EXPECT_EQ(core->highWatermark(), 5);
 }

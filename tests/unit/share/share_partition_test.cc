@@ -3,28 +3,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <ostream>
+#include "support/fixtures/delivered.h"
 
 namespace klamm::broker::share {
 namespace {
 
+using klamm::test::Delivered;
+using klamm::test::offsets;
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-/// Consecutive offsets that a fetch has acquired, and their delivery count.
-struct Delivered {
-  std::int64_t first = 0;
-  std::int64_t last = 0;
-  int count = 1;
-
-  [[nodiscard]] Delivered onDelivery(int number) const { return {.first = first, .last = last, .count = number}; }
-  friend bool operator==(const Delivered&, const Delivered&) = default;
-  friend std::ostream& operator<<(std::ostream& out, const Delivered& range) {
-    return out << "offsets " << range.first << " to " << range.last << " on delivery " << range.count;
-  }
-};
-
-Delivered offsets(std::int64_t first, std::int64_t last) { return {.first = first, .last = last}; }
 LogBatch logBatch(std::int64_t first, std::int64_t last) { return {.first = first, .end = last + 1}; }
 LogBatch abortedBatch(std::int64_t first, std::int64_t last) {
   return {.first = first, .end = last + 1, .isAborted = true};

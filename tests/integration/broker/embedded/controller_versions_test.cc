@@ -99,8 +99,8 @@ class ControllerVersions : public EveryVersionFixture {
   /// A request that names node 2 as the leader of epoch 0 is stale.
   template <class Request>
   void expectTooLate() {
-    const auto response =
-        sendAll<Request>([](Request& request, std::int16_t) { metadataPartition(request.topics).leaderId = 2; });
+    const auto response = sendInEveryVersion<Request>(
+        [](Request& request, std::int16_t) { metadataPartition(request.topics).leaderId = 2; });
     EXPECT_EQ(response.topics.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
     EXPECT_EQ(response.topics.at(0).partitions.at(0).leaderId, 1);
   }
@@ -111,27 +111,28 @@ class ControllerVersions : public EveryVersionFixture {
 };
 
 TEST_F(ControllerVersions, OfSaslIsRejectedOnAPlainListener) {
-  EXPECT_EQ(sendPlain<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
-  EXPECT_EQ(sendPlain<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendDefaultInEveryVersion<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendDefaultInEveryVersion<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
 }
 
 TEST_F(ControllerVersions, QuorumApis) {
-  const auto vote =
-      sendAll<VoteRequest>([](VoteRequest& request, std::int16_t) { metadataPartition(request.topics).replicaId = 2; });
+  const auto vote = sendInEveryVersion<VoteRequest>(
+      [](VoteRequest& request, std::int16_t) { metadataPartition(request.topics).replicaId = 2; });
   EXPECT_EQ(vote.topics.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
   expectTooLate<BeginQuorumEpochRequest>();
   expectTooLate<EndQuorumEpochRequest>();
-  const auto quorum = sendAll<DescribeQuorumRequest>(
+  const auto quorum = sendInEveryVersion<DescribeQuorumRequest>(
       [](DescribeQuorumRequest& request, std::int16_t) { metadataPartition(request.topics); });
   EXPECT_EQ(quorum.topics.at(0).partitions.at(0).leaderId, 1);
-  const auto cluster = sendAll<DescribeClusterRequest>([](DescribeClusterRequest& request, std::int16_t version) {
-    if (version >= 1) request.endpointType = 2;
-  });
+  const auto cluster =
+      sendInEveryVersion<DescribeClusterRequest>([](DescribeClusterRequest& request, std::int16_t version) {
+        if (version >= 1) request.endpointType = 2;
+      });
   EXPECT_EQ(cluster.errorCode, ErrorCode::None);
 }
 
 TEST_F(ControllerVersions, FetchFromTheMetadataLog) {
-  const auto fetched = sendAll<FetchRequest>([](FetchRequest& request, std::int16_t version) {
+  const auto fetched = sendInEveryVersion<FetchRequest>([](FetchRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     if (version < 13)
       topic.topic = "__cluster_metadata";
@@ -147,7 +148,7 @@ TEST_F(ControllerVersions, FetchFromTheMetadataLog) {
 }
 
 TEST_F(ControllerVersions, OtherControllerApis) {
-  const auto snapshot = sendAll<FetchSnapshotRequest>([](FetchSnapshotRequest& request, std::int16_t) {
+  const auto snapshot = sendInEveryVersion<FetchSnapshotRequest>([](FetchSnapshotRequest& request, std::int16_t) {
     auto& topic = request.topics.emplace_back();
     topic.name = "__cluster_metadata";
     auto& partition = topic.partitions.emplace_back();
@@ -155,33 +156,33 @@ TEST_F(ControllerVersions, OtherControllerApis) {
     partition.snapshotId.endOffset = 99;
   });
   EXPECT_EQ(snapshot.topics.at(0).partitions.at(0).errorCode, ErrorCode::SnapshotNotFound);
-  const auto updated = sendAll<UpdateRaftVoterRequest>([](UpdateRaftVoterRequest& request, std::int16_t) {
+  const auto updated = sendInEveryVersion<UpdateRaftVoterRequest>([](UpdateRaftVoterRequest& request, std::int16_t) {
     request.currentLeaderEpoch = 1;
     request.clusterId = std::nullopt;
   });
   EXPECT_EQ(updated.errorCode, ErrorCode::UnsupportedVersion) << "the voters are static";
-  const auto registered = sendAll<ControllerRegistrationRequest>(
+  const auto registered = sendInEveryVersion<ControllerRegistrationRequest>(
       [](ControllerRegistrationRequest& request, std::int16_t) { request.controllerId = 1; });
   EXPECT_EQ(registered.errorCode, ErrorCode::None);
 }
 
 TEST_F(ControllerVersions, RequestsFromBrokers) {
-  const auto registered = sendAll<BrokerRegistrationRequest>(
+  const auto registered = sendInEveryVersion<BrokerRegistrationRequest>(
       [](BrokerRegistrationRequest& request, std::int16_t) { request.clusterId = "another"; });
   EXPECT_EQ(registered.errorCode, ErrorCode::InconsistentClusterId);
-  const auto heartbeat =
-      sendAll<BrokerHeartbeatRequest>([](BrokerHeartbeatRequest& request, std::int16_t) { request.brokerId = 7; });
+  const auto heartbeat = sendInEveryVersion<BrokerHeartbeatRequest>(
+      [](BrokerHeartbeatRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(heartbeat.errorCode, ErrorCode::BrokerIdNotRegistered);
-  const auto block = sendAll<AllocateProducerIdsRequest>(
+  const auto block = sendInEveryVersion<AllocateProducerIdsRequest>(
       [](AllocateProducerIdsRequest& request, std::int16_t) { request.brokerId = 7; });
   EXPECT_EQ(block.errorCode, ErrorCode::BrokerIdNotRegistered);
-  EXPECT_EQ(sendPlain<AlterPartitionRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
-  EXPECT_EQ(sendPlain<AssignReplicasToDirsRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
+  EXPECT_EQ(sendDefaultInEveryVersion<AlterPartitionRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
+  EXPECT_EQ(sendDefaultInEveryVersion<AssignReplicasToDirsRequest>().errorCode, ErrorCode::StaleBrokerEpoch);
   sendClusterChanges();
 }
 
 TEST_F(ControllerVersions, TopicAndConfigChanges) {
-  const auto created = sendAll<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
+  const auto created = sendInEveryVersion<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     topic.name = "made" + std::to_string(version);
     topic.numPartitions = 1;
@@ -189,19 +190,19 @@ TEST_F(ControllerVersions, TopicAndConfigChanges) {
     request.timeoutMs = 5000;
   });
   EXPECT_EQ(created.topics.at(0).errorCode, ErrorCode::None);
-  sendPlain<DeleteTopicsRequest>();
-  sendPlain<AlterConfigsRequest>();
-  sendPlain<CreatePartitionsRequest>();
-  sendPlain<IncrementalAlterConfigsRequest>();
-  sendPlain<AlterClientQuotasRequest>();
+  sendDefaultInEveryVersion<DeleteTopicsRequest>();
+  sendDefaultInEveryVersion<AlterConfigsRequest>();
+  sendDefaultInEveryVersion<CreatePartitionsRequest>();
+  sendDefaultInEveryVersion<IncrementalAlterConfigsRequest>();
+  sendDefaultInEveryVersion<AlterClientQuotasRequest>();
 }
 
 TEST_F(ControllerVersions, AclsAndEnvelopes) {
-  EXPECT_EQ(sendPlain<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
-  sendPlain<CreateAclsRequest>();
-  sendPlain<DeleteAclsRequest>();
+  EXPECT_EQ(sendDefaultInEveryVersion<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
+  sendDefaultInEveryVersion<CreateAclsRequest>();
+  sendDefaultInEveryVersion<DeleteAclsRequest>();
   const server::RequestContext client{.api = ApiKey::DeleteTopics, .apiVersion = 5};
-  const auto envelope = sendAll<EnvelopeRequest>([&](EnvelopeRequest& request, std::int16_t) {
+  const auto envelope = sendInEveryVersion<EnvelopeRequest>([&](EnvelopeRequest& request, std::int16_t) {
     request =
         server::wrapRequest(client, asMessage(DeleteTopicsRequest{.topicNames = {"t"}, .timeoutMs = 5000})).value();
   });
@@ -211,7 +212,7 @@ TEST_F(ControllerVersions, AclsAndEnvelopes) {
 }
 
 TEST_F(ControllerVersions, ThisFileCoversEveryAdvertisedApi) {
-  const auto versions = sendAll<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
+  const auto versions = sendInEveryVersion<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
     if (version >= 3) {
       request.clientSoftwareName = "1";
       request.clientSoftwareVersion = "1";

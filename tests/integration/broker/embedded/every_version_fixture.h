@@ -58,8 +58,8 @@ class PlainClient final : public net::ConnectionHandler, public std::enable_shar
   std::string closed_;
 };
 
-/// Fixture for one listener. `sentApis_` lists the APIs that the test file sends. sendAll() checks that each API it
-/// sends is listed, and a test in the file checks that the list is complete.
+/// Fixture for one listener. `sentApis_` lists the APIs that the test file sends. sendInEveryVersion() checks that each
+/// API it sends is listed, and a test in the file checks that the list is complete.
 class EveryVersionFixture : public testing::Test {
  protected:
   explicit EveryVersionFixture(const std::set<ApiKey>& sentApis)
@@ -76,7 +76,7 @@ class EveryVersionFixture : public testing::Test {
 
   /// Sends the request in every version, using `make` to build each one. Returns the last response.
   template <class Request, class Make>
-  typename Request::Response sendAll(Make make) {
+  typename Request::Response sendInEveryVersion(Make make) {
     typename Request::Response last;
     const Versions versions = apiInfo(Request::kApiKey).stableVersions;
     EXPECT_TRUE(sentApis_.contains(Request::kApiKey));
@@ -107,24 +107,24 @@ class EveryVersionFixture : public testing::Test {
     return last;
   }
   template <class Request>
-  typename Request::Response sendPlain() {
-    return sendAll<Request>([](Request&, std::int16_t) {});
+  typename Request::Response sendDefaultInEveryVersion() {
+    return sendInEveryVersion<Request>([](Request&, std::int16_t) {});
   }
   /// Sends the requests that both kinds of listener serve. The target is node 1, with static voters.
   void sendClusterChanges() {
-    EXPECT_EQ(sendPlain<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
-    EXPECT_EQ(sendPlain<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
-    const auto elected = sendAll<ElectLeadersRequest>(
+    EXPECT_EQ(sendDefaultInEveryVersion<UnregisterBrokerRequest>().errorCode, ErrorCode::BrokerIdNotRegistered);
+    EXPECT_EQ(sendDefaultInEveryVersion<UnregisterControllerRequest>().errorCode, ErrorCode::ControllerIdNotRegistered);
+    const auto elected = sendInEveryVersion<ElectLeadersRequest>(
         [](auto& request, std::int16_t) { request.topicPartitions.emplace().push_back({"absent", {0}}); });
     EXPECT_EQ(elected.replicaElectionResults.at(0).partitionResult.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
-    const auto moved = sendAll<AlterPartitionReassignmentsRequest>(
+    const auto moved = sendInEveryVersion<AlterPartitionReassignmentsRequest>(
         [](auto& request, std::int16_t) { request.topics.push_back({"absent", {{0}}}); });
     EXPECT_EQ(moved.responses.at(0).partitions.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
     const auto unknownType = [](auto& request, std::int16_t version) { request.electionType = version > 0 ? 2 : 0; };
-    EXPECT_EQ(sendAll<ElectLeadersRequest>(unknownType).errorCode, ErrorCode::InvalidRequest);
-    EXPECT_EQ(sendPlain<ListPartitionReassignmentsRequest>().errorCode, ErrorCode::None);
+    EXPECT_EQ(sendInEveryVersion<ElectLeadersRequest>(unknownType).errorCode, ErrorCode::InvalidRequest);
+    EXPECT_EQ(sendDefaultInEveryVersion<ListPartitionReassignmentsRequest>().errorCode, ErrorCode::None);
     const auto deleteUser = [](auto& request, std::int16_t) { request.deletions.push_back({"absent", 1}); };
-    EXPECT_EQ(sendAll<AlterUserScramCredentialsRequest>(deleteUser).results.at(0).errorCode,
+    EXPECT_EQ(sendInEveryVersion<AlterUserScramCredentialsRequest>(deleteUser).results.at(0).errorCode,
               ErrorCode::ResourceNotFound);
     const auto nameVoter = [](auto& request, std::int16_t) {
       request.clusterId = std::nullopt;
@@ -132,12 +132,12 @@ class EveryVersionFixture : public testing::Test {
       request.voterDirectoryId = Uuid{2, 2};
       if constexpr (requires { request.listeners; }) request.listeners.push_back({"CONTROLLER", "localhost", 1});
     };
-    EXPECT_EQ(sendAll<AddRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
-    EXPECT_EQ(sendAll<RemoveRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
+    EXPECT_EQ(sendInEveryVersion<AddRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
+    EXPECT_EQ(sendInEveryVersion<RemoveRaftVoterRequest>(nameVoter).errorCode, ErrorCode::UnsupportedVersion);
     const auto keepLevel = [](UpdateFeaturesRequest& request, std::int16_t) {
       request.featureUpdates.push_back({"metadata.version", 33});
     };
-    EXPECT_EQ(sendAll<UpdateFeaturesRequest>(keepLevel).errorCode, ErrorCode::None);
+    EXPECT_EQ(sendInEveryVersion<UpdateFeaturesRequest>(keepLevel).errorCode, ErrorCode::None);
   }
 
  private:

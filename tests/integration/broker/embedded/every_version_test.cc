@@ -75,8 +75,8 @@
 namespace klamm::broker {
 namespace {
 
-/// The APIs that this file sends. sendAll() checks that each is listed, and the last test checks that the list is
-/// complete.
+/// The APIs that this file sends. sendInEveryVersion() checks that each is listed, and the last test checks that the
+/// list is complete.
 const std::set<ApiKey> kSentApis{
     ApiKey::Produce,
     ApiKey::Fetch,
@@ -171,7 +171,7 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
   record::BatchBuilder builder;
   ASSERT_TRUE(builder.append(1'700'000'000'000, std::nullopt, asBytes(std::string_view("hi"))));
   const Buffer batch = builder.close({}).value();
-  const auto produced = sendAll<ProduceRequest>([&](ProduceRequest& request, std::int16_t version) {
+  const auto produced = sendInEveryVersion<ProduceRequest>([&](ProduceRequest& request, std::int16_t version) {
     request.acks = -1;
     request.timeoutMs = 10'000;
     auto& topic = request.topicData.emplace_back();
@@ -186,7 +186,7 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
   EXPECT_EQ(produced.responses.at(0).partitionResponses.at(0).errorCode, ErrorCode::None);
   EXPECT_EQ(produced.responses.at(0).partitionResponses.at(0).baseOffset, 10)
       << "versions 3 to 13 wrote one record each";
-  const auto fetched = sendAll<FetchRequest>([&](FetchRequest& request, std::int16_t version) {
+  const auto fetched = sendInEveryVersion<FetchRequest>([&](FetchRequest& request, std::int16_t version) {
     request.maxWaitMs = 100;
     request.minBytes = 1;
     if (version < 15) request.replicaId = -1;
@@ -203,87 +203,90 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
 }
 
 TEST_F(EveryVersion, OfClientQuotas) {
-  const auto altered = sendAll<AlterClientQuotasRequest>([](AlterClientQuotasRequest& request, std::int16_t) {
-    request.entries.push_back({{{"user", "alice"}}, {{"producer_byte_rate", 1000}}});
-  });
+  const auto altered =
+      sendInEveryVersion<AlterClientQuotasRequest>([](AlterClientQuotasRequest& request, std::int16_t) {
+        request.entries.push_back({{{"user", "alice"}}, {{"producer_byte_rate", 1000}}});
+      });
   EXPECT_EQ(altered.entries.at(0).errorCode, ErrorCode::None);
-  EXPECT_EQ(sendPlain<DescribeClientQuotasRequest>().entries.value().at(0).values.at(0).value, 1000);
+  EXPECT_EQ(sendDefaultInEveryVersion<DescribeClientQuotasRequest>().entries.value().at(0).values.at(0).value, 1000);
 }
 
 TEST_F(EveryVersion, OfOffsetsAndEpochs) {
-  const auto listed = sendAll<ListOffsetsRequest>([](ListOffsetsRequest& request, std::int16_t) {
+  const auto listed = sendInEveryVersion<ListOffsetsRequest>([](ListOffsetsRequest& request, std::int16_t) {
     request.replicaId = -1;
     request.topics.emplace_back().name = "t";
     request.topics[0].partitions.emplace_back().timestamp = -1;
   });
   EXPECT_EQ(listed.topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
   const auto epochs =
-      sendAll<OffsetForLeaderEpochRequest>([](OffsetForLeaderEpochRequest& request, std::int16_t version) {
+      sendInEveryVersion<OffsetForLeaderEpochRequest>([](OffsetForLeaderEpochRequest& request, std::int16_t version) {
         if (version >= 3) request.replicaId = -1;
         request.topics.emplace_back().topic = "t";
         request.topics[0].partitions.emplace_back();
       });
   EXPECT_EQ(epochs.topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-  sendAll<DeleteRecordsRequest>([](DeleteRecordsRequest& request, std::int16_t) {
+  sendInEveryVersion<DeleteRecordsRequest>([](DeleteRecordsRequest& request, std::int16_t) {
     request.topics.emplace_back().name = "t";
     request.topics[0].partitions.emplace_back().offset = 0;
     request.timeoutMs = 10'000;
   });
-  const auto ids = sendAll<InitProducerIdRequest>(
+  const auto ids = sendInEveryVersion<InitProducerIdRequest>(
       [](InitProducerIdRequest& request, std::int16_t) { request.transactionalId = std::nullopt; });
   EXPECT_EQ(ids.errorCode, ErrorCode::None);
   EXPECT_GE(ids.producerId, 0);
 }
 
 TEST_F(EveryVersion, OfMetadata) {
-  const auto some = sendAll<MetadataRequest>([](MetadataRequest& request, std::int16_t) {
+  const auto some = sendInEveryVersion<MetadataRequest>([](MetadataRequest& request, std::int16_t) {
     request.topics = std::vector<MetadataRequest::MetadataRequestTopic>(1);
     request.topics->at(0).name = "t";
   });
   EXPECT_EQ(some.topics.at(0).partitions.size(), 2U);
   EXPECT_EQ(some.brokers.at(0).port, broker->port());
-  const auto missing = sendAll<MetadataRequest>([](MetadataRequest& request, std::int16_t version) {
+  const auto missing = sendInEveryVersion<MetadataRequest>([](MetadataRequest& request, std::int16_t version) {
     request.topics = std::vector<MetadataRequest::MetadataRequestTopic>(1);
     request.topics->at(0).name = version < 4 ? "made-on-demand" : "nowhere";
     if (version >= 4) request.allowAutoTopicCreation = false;
   });
   EXPECT_EQ(missing.topics.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
-  sendPlain<DescribeClusterRequest>();
-  sendAll<DescribeTopicPartitionsRequest>(
+  sendDefaultInEveryVersion<DescribeClusterRequest>();
+  sendInEveryVersion<DescribeTopicPartitionsRequest>(
       [](DescribeTopicPartitionsRequest& request, std::int16_t) { request.topics.emplace_back().name = "t"; });
-  const auto quorum = sendAll<DescribeQuorumRequest>([](DescribeQuorumRequest& request, std::int16_t) {
+  const auto quorum = sendInEveryVersion<DescribeQuorumRequest>([](DescribeQuorumRequest& request, std::int16_t) {
     request.topics.emplace_back().topicName = "__cluster_metadata";
     request.topics[0].partitions.emplace_back();
   });
   EXPECT_EQ(quorum.topics.at(0).partitions.at(0).leaderId, 1);
-  const auto directories = sendAll<DescribeLogDirsRequest>(
+  const auto directories = sendInEveryVersion<DescribeLogDirsRequest>(
       [](DescribeLogDirsRequest& request, std::int16_t) { request.topics = std::nullopt; });
   EXPECT_EQ(directories.results.at(0).logDir, broker->dataDirectory());
-  const auto moved = sendAll<AlterReplicaLogDirsRequest>([&](AlterReplicaLogDirsRequest& request, std::int16_t) {
-    request.dirs.emplace_back().path = broker->dataDirectory();
-    request.dirs[0].topics.push_back({"t", {0}});
-  });
+  const auto moved =
+      sendInEveryVersion<AlterReplicaLogDirsRequest>([&](AlterReplicaLogDirsRequest& request, std::int16_t) {
+        request.dirs.emplace_back().path = broker->dataDirectory();
+        request.dirs[0].topics.push_back({"t", {0}});
+      });
   EXPECT_EQ(moved.results.at(0).partitions.at(0).errorCode, ErrorCode::None);
 }
 
 TEST_F(EveryVersion, OfAdminApis) {
-  const auto created = sendAll<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
+  const auto created = sendInEveryVersion<CreateTopicsRequest>([](CreateTopicsRequest& request, std::int16_t version) {
     auto& topic = request.topics.emplace_back();
     topic.name = "made" + std::to_string(version);
     topic.numPartitions = 1;
     topic.replicationFactor = 1;
   });
   EXPECT_EQ(created.topics.at(0).errorCode, ErrorCode::None);
-  const auto grown = sendAll<CreatePartitionsRequest>([](CreatePartitionsRequest& request, std::int16_t version) {
-    auto& topic = request.topics.emplace_back();
-    topic.name = "made7";
-    topic.count = version + 2;
-    topic.assignments = std::nullopt;
-    request.timeoutMs = 10'000;
-  });
+  const auto grown =
+      sendInEveryVersion<CreatePartitionsRequest>([](CreatePartitionsRequest& request, std::int16_t version) {
+        auto& topic = request.topics.emplace_back();
+        topic.name = "made7";
+        topic.count = version + 2;
+        topic.assignments = std::nullopt;
+        request.timeoutMs = 10'000;
+      });
   EXPECT_EQ(grown.results.at(0).errorCode, ErrorCode::None);
   const auto altered =
-      sendAll<IncrementalAlterConfigsRequest>([](IncrementalAlterConfigsRequest& request, std::int16_t) {
+      sendInEveryVersion<IncrementalAlterConfigsRequest>([](IncrementalAlterConfigsRequest& request, std::int16_t) {
         auto& resource = request.resources.emplace_back();
         resource.resourceType = 2;
         resource.resourceName = "t";
@@ -291,29 +294,30 @@ TEST_F(EveryVersion, OfAdminApis) {
         resource.configs[0].value = "60000";
       });
   EXPECT_EQ(altered.responses.at(0).errorCode, ErrorCode::None);
-  sendAll<AlterConfigsRequest>([](AlterConfigsRequest& request, std::int16_t) {
+  sendInEveryVersion<AlterConfigsRequest>([](AlterConfigsRequest& request, std::int16_t) {
     request.resources.emplace_back().resourceType = 2;
     request.resources[0].resourceName = "t";
   });
-  const auto described = sendAll<DescribeConfigsRequest>([](DescribeConfigsRequest& request, std::int16_t version) {
-    request.resources.resize(2);
-    request.resources[0].resourceType = 2;
-    request.resources[0].resourceName = "t";
-    request.resources[1].resourceType = 4;
-    request.resources[1].resourceName = "1";
-    for (auto& resource : request.resources) resource.configurationKeys = std::nullopt;
-    request.includeSynonyms = true;
-    if (version >= 3) request.includeDocumentation = true;
-  });
+  const auto described =
+      sendInEveryVersion<DescribeConfigsRequest>([](DescribeConfigsRequest& request, std::int16_t version) {
+        request.resources.resize(2);
+        request.resources[0].resourceType = 2;
+        request.resources[0].resourceName = "t";
+        request.resources[1].resourceType = 4;
+        request.resources[1].resourceName = "1";
+        for (auto& resource : request.resources) resource.configurationKeys = std::nullopt;
+        request.includeSynonyms = true;
+        if (version >= 3) request.includeDocumentation = true;
+      });
   EXPECT_EQ(described.results.at(0).configs.size(), 37U);
   for (const auto& config : described.results.at(1).configs) {
     if (config.name == "node.id" || config.name == "broker.id") {
       EXPECT_EQ(config.value, "1") << config.name;
     }
   }
-  sendAll<ListConfigResourcesRequest>([](ListConfigResourcesRequest&, std::int16_t) {});
-  EXPECT_EQ(sendPlain<DescribeUserScramCredentialsRequest>().errorCode, ErrorCode::None);
-  const auto deleted = sendAll<DeleteTopicsRequest>([](DeleteTopicsRequest& request, std::int16_t version) {
+  sendInEveryVersion<ListConfigResourcesRequest>([](ListConfigResourcesRequest&, std::int16_t) {});
+  EXPECT_EQ(sendDefaultInEveryVersion<DescribeUserScramCredentialsRequest>().errorCode, ErrorCode::None);
+  const auto deleted = sendInEveryVersion<DeleteTopicsRequest>([](DeleteTopicsRequest& request, std::int16_t version) {
     if (version >= 6)
       request.topics.emplace_back().name = "made6";
     else
@@ -324,14 +328,15 @@ TEST_F(EveryVersion, OfAdminApis) {
 }
 
 TEST_F(EveryVersion, OfGroups) {
-  const auto found = sendAll<FindCoordinatorRequest>([](FindCoordinatorRequest& request, std::int16_t version) {
-    if (version >= 4)
-      request.coordinatorKeys = {"g"};
-    else
-      request.key = "g";
-  });
+  const auto found =
+      sendInEveryVersion<FindCoordinatorRequest>([](FindCoordinatorRequest& request, std::int16_t version) {
+        if (version >= 4)
+          request.coordinatorKeys = {"g"};
+        else
+          request.key = "g";
+      });
   EXPECT_EQ(found.coordinators.at(0).errorCode, ErrorCode::None);
-  sendAll<JoinGroupRequest>([](JoinGroupRequest& request, std::int16_t) {
+  sendInEveryVersion<JoinGroupRequest>([](JoinGroupRequest& request, std::int16_t) {
     request.groupId = "g";
     request.sessionTimeoutMs = 6000;
     request.rebalanceTimeoutMs = 6000;
@@ -339,32 +344,33 @@ TEST_F(EveryVersion, OfGroups) {
     request.memberId = "nobody";
     request.protocols.emplace_back().name = "range";
   });
-  sendAll<SyncGroupRequest>([](SyncGroupRequest& request, std::int16_t) {
+  sendInEveryVersion<SyncGroupRequest>([](SyncGroupRequest& request, std::int16_t) {
     request.groupId = "g";
     request.memberId = "g";
   });
-  sendAll<HeartbeatRequest>([](HeartbeatRequest& request, std::int16_t) {
+  sendInEveryVersion<HeartbeatRequest>([](HeartbeatRequest& request, std::int16_t) {
     request.groupId = "g";
     request.memberId = "g";
   });
-  sendAll<LeaveGroupRequest>([](LeaveGroupRequest& request, std::int16_t version) {
+  sendInEveryVersion<LeaveGroupRequest>([](LeaveGroupRequest& request, std::int16_t version) {
     request.groupId = "g";
     if (version >= 3)
       request.members.emplace_back().memberId = "x";
     else
       request.memberId = "x";
   });
-  const auto committed = sendAll<OffsetCommitRequest>([](OffsetCommitRequest& request, std::int16_t version) {
-    request.groupId = "g";
-    auto& topic = request.topics.emplace_back();
-    if (version >= 10)
-      topic.topicId = topicId;
-    else
-      topic.name = "t";
-    topic.partitions.emplace_back().committedOffset = 1;
-  });
+  const auto committed =
+      sendInEveryVersion<OffsetCommitRequest>([](OffsetCommitRequest& request, std::int16_t version) {
+        request.groupId = "g";
+        auto& topic = request.topics.emplace_back();
+        if (version >= 10)
+          topic.topicId = topicId;
+        else
+          topic.name = "t";
+        topic.partitions.emplace_back().committedOffset = 1;
+      });
   EXPECT_EQ(committed.topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-  const auto fetched = sendAll<OffsetFetchRequest>([](OffsetFetchRequest& request, std::int16_t version) {
+  const auto fetched = sendInEveryVersion<OffsetFetchRequest>([](OffsetFetchRequest& request, std::int16_t version) {
     if (version < 8) {
       request.groupId = "g";
       request.topics = std::vector<OffsetFetchRequest::OffsetFetchRequestTopic>(1);
@@ -382,22 +388,25 @@ TEST_F(EveryVersion, OfGroups) {
     group.topics->at(0).partitionIndexes = {0};
   });
   EXPECT_EQ(fetched.groups.at(0).topics.at(0).partitions.at(0).committedOffset, 1);
-  sendAll<DescribeGroupsRequest>([](DescribeGroupsRequest& request, std::int16_t) { request.groups = {"g", "none"}; });
-  sendPlain<ListGroupsRequest>();
-  sendAll<OffsetDeleteRequest>([](OffsetDeleteRequest& request, std::int16_t) {
+  sendInEveryVersion<DescribeGroupsRequest>(
+      [](DescribeGroupsRequest& request, std::int16_t) { request.groups = {"g", "none"}; });
+  sendDefaultInEveryVersion<ListGroupsRequest>();
+  sendInEveryVersion<OffsetDeleteRequest>([](OffsetDeleteRequest& request, std::int16_t) {
     request.groupId = "g";
     request.topics.emplace_back().name = "t";
     request.topics[0].partitions.emplace_back();
   });
-  sendAll<DeleteGroupsRequest>([](DeleteGroupsRequest& request, std::int16_t) { request.groupsNames = {"g"}; });
-  const auto joined = sendAll<ConsumerGroupHeartbeatRequest>([](ConsumerGroupHeartbeatRequest& request, std::int16_t) {
-    request = {.groupId = "g", .memberId = "m", .rebalanceTimeoutMs = 1000};
-    request.subscribedTopicNames = {"t"};
-    request.topicPartitions.emplace();
-  });
+  sendInEveryVersion<DeleteGroupsRequest>(
+      [](DeleteGroupsRequest& request, std::int16_t) { request.groupsNames = {"g"}; });
+  const auto joined =
+      sendInEveryVersion<ConsumerGroupHeartbeatRequest>([](ConsumerGroupHeartbeatRequest& request, std::int16_t) {
+        request = {.groupId = "g", .memberId = "m", .rebalanceTimeoutMs = 1000};
+        request.subscribedTopicNames = {"t"};
+        request.topicPartitions.emplace();
+      });
   EXPECT_EQ(joined.assignment.value().topicPartitions.at(0).topicId, topicId);
   const auto described =
-      sendAll<ConsumerGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"g"}; });
+      sendInEveryVersion<ConsumerGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"g"}; });
   EXPECT_EQ(described.groups.at(0).members.size(), 1U);
 }
 
@@ -405,8 +414,9 @@ TEST_F(EveryVersion, OfShareGroups) {
   Admin admin(Config{{"bootstrap.servers", broker->bootstrapServers()}});  // waits for the coordinators
   admin.alterShareGroupOffsets("s", {{{"t", 1}, 1}}).all.get();
   admin.listShareGroupOffsets({{"s", TopicPartitions{{"t", 0}}}}).all.get();
-  sendAll<AlterShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t", {{1, 0}}}}}; });
-  const auto offsets = sendAll<DescribeShareGroupOffsetsRequest>(
+  sendInEveryVersion<AlterShareGroupOffsetsRequest>(
+      [](auto& request, std::int16_t) { request = {"s", {{"t", {{1, 0}}}}}; });
+  const auto offsets = sendInEveryVersion<DescribeShareGroupOffsetsRequest>(
       [](auto& request, std::int16_t) { request.groups.push_back({"s", std::nullopt}); });
   EXPECT_EQ(offsets.groups.at(0).topics.at(0).partitions.at(0).startOffset, 0);
   const auto name = [](auto& request, std::int16_t) {
@@ -414,22 +424,22 @@ TEST_F(EveryVersion, OfShareGroups) {
     request.topics.push_back({topicId, {{}}});
   };
   const auto errorOf = [](const auto& response) { return response.results.at(0).partitions.at(0).errorCode; };
-  EXPECT_EQ(errorOf(sendAll<InitializeShareGroupStateRequest>(name)), ErrorCode::None);
-  EXPECT_EQ(errorOf(sendAll<ReadShareGroupStateRequest>(name)), ErrorCode::None);
-  EXPECT_EQ(errorOf(sendAll<WriteShareGroupStateRequest>(name)), ErrorCode::None);
-  EXPECT_EQ(errorOf(sendAll<ReadShareGroupStateSummaryRequest>(name)), ErrorCode::None);
-  EXPECT_EQ(errorOf(sendAll<DeleteShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendInEveryVersion<InitializeShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendInEveryVersion<ReadShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendInEveryVersion<WriteShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendInEveryVersion<ReadShareGroupStateSummaryRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendInEveryVersion<DeleteShareGroupStateRequest>(name)), ErrorCode::None);
   const auto inSession = [&](auto& request, std::int16_t version) {
     name(request, version);
     request.memberId = "m";
   };
-  EXPECT_EQ(sendAll<ShareFetchRequest>(inSession).errorCode, ErrorCode::None);
-  EXPECT_EQ(sendAll<ShareAcknowledgeRequest>(inSession).errorCode, ErrorCode::InvalidShareSessionEpoch);
-  sendAll<DeleteShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t"}}}; });
-  sendAll<ShareGroupHeartbeatRequest>(
+  EXPECT_EQ(sendInEveryVersion<ShareFetchRequest>(inSession).errorCode, ErrorCode::None);
+  EXPECT_EQ(sendInEveryVersion<ShareAcknowledgeRequest>(inSession).errorCode, ErrorCode::InvalidShareSessionEpoch);
+  sendInEveryVersion<DeleteShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t"}}}; });
+  sendInEveryVersion<ShareGroupHeartbeatRequest>(
       [](auto& request, std::int16_t) { request = {"s", "m", 0, {}, std::vector<std::string>{"t"}}; });
   const auto described =
-      sendAll<ShareGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"s"}; });
+      sendInEveryVersion<ShareGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"s"}; });
   EXPECT_EQ(described.groups.at(0).members.size(), 1U);
 }
 
@@ -441,48 +451,48 @@ TEST_F(EveryVersion, OfTransactions) {
     request.producerId = id;
     if constexpr (requires { request.groupId; }) request.groupId = "transactional";
   };
-  const auto added = sendAll<AddPartitionsToTxnRequest>([&](auto& request, std::int16_t version) {
+  const auto added = sendInEveryVersion<AddPartitionsToTxnRequest>([&](auto& request, std::int16_t version) {
     if (version >= 4) identify(request.transactions.emplace_back(), version);
     (version >= 4 ? request.transactions[0].topics : request.v3AndBelowTopics).push_back({"t", {1}});
   });
   EXPECT_EQ(added.resultsByTransaction.at(0).topicResults.at(0).resultsByPartition.at(0).partitionErrorCode,
             ErrorCode::None);
-  EXPECT_EQ(sendAll<AddOffsetsToTxnRequest>(identify).errorCode, ErrorCode::None);
-  const auto committed = sendAll<TxnOffsetCommitRequest>([&](auto& request, std::int16_t version) {
+  EXPECT_EQ(sendInEveryVersion<AddOffsetsToTxnRequest>(identify).errorCode, ErrorCode::None);
+  const auto committed = sendInEveryVersion<TxnOffsetCommitRequest>([&](auto& request, std::int16_t version) {
     identify(request, version);
     request.topics.push_back({"t", topicId, {{.committedOffset = 1}}});
   });
   EXPECT_EQ(committed.topics.at(0).topicId, topicId);
-  const auto described =
-      sendAll<DescribeTransactionsRequest>([](auto& request, std::int16_t) { request.transactionalIds = {"x"}; });
+  const auto described = sendInEveryVersion<DescribeTransactionsRequest>(
+      [](auto& request, std::int16_t) { request.transactionalIds = {"x"}; });
   EXPECT_EQ(described.transactionStates.at(0).transactionState, "Ongoing");
-  sendPlain<ListTransactionsRequest>();
-  sendAll<EndTxnRequest>(identify);
-  sendAll<WriteTxnMarkersRequest>(
+  sendDefaultInEveryVersion<ListTransactionsRequest>();
+  sendInEveryVersion<EndTxnRequest>(identify);
+  sendInEveryVersion<WriteTxnMarkersRequest>(
       [](auto& request, std::int16_t) { request.markers.push_back({.producerId = 99, .topics = {{"t", {1}}}}); });
-  const auto producers =
-      sendAll<DescribeProducersRequest>([](auto& request, std::int16_t) { request.topics.push_back({"t", {1}}); });
+  const auto producers = sendInEveryVersion<DescribeProducersRequest>(
+      [](auto& request, std::int16_t) { request.topics.push_back({"t", {1}}); });
   EXPECT_FALSE(producers.topics.at(0).partitions.at(0).activeProducers.empty());
 }
 
 TEST_F(EveryVersion, OfAclsIsRejectedWithoutAnAuthorizer) {
-  EXPECT_EQ(sendPlain<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
-  const auto created = sendAll<CreateAclsRequest>(
+  EXPECT_EQ(sendDefaultInEveryVersion<DescribeAclsRequest>().errorCode, ErrorCode::SecurityDisabled);
+  const auto created = sendInEveryVersion<CreateAclsRequest>(
       [](CreateAclsRequest& request, std::int16_t) { request.creations.emplace_back().resourceName = "t"; });
   EXPECT_EQ(created.results.at(0).errorCode, ErrorCode::SecurityDisabled);
-  const auto deleted =
-      sendAll<DeleteAclsRequest>([](DeleteAclsRequest& request, std::int16_t) { request.filters.resize(2); });
+  const auto deleted = sendInEveryVersion<DeleteAclsRequest>(
+      [](DeleteAclsRequest& request, std::int16_t) { request.filters.resize(2); });
   EXPECT_EQ(deleted.filterResults.at(1).errorCode, ErrorCode::SecurityDisabled);
 }
 
 TEST_F(EveryVersion, OfSaslIsRejectedOnAPlainListener) {
-  EXPECT_EQ(sendPlain<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
-  EXPECT_EQ(sendPlain<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendDefaultInEveryVersion<SaslHandshakeRequest>().errorCode, ErrorCode::IllegalSaslState);
+  EXPECT_EQ(sendDefaultInEveryVersion<SaslAuthenticateRequest>().errorCode, ErrorCode::IllegalSaslState);
 }
 
 TEST_F(EveryVersion, ThisFileCoversEveryAdvertisedApi) {
   std::set<ApiKey> announced;
-  const auto versions = sendAll<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
+  const auto versions = sendInEveryVersion<ApiVersionsRequest>([](ApiVersionsRequest& request, std::int16_t version) {
     if (version >= 3) {
       request.clientSoftwareName = "1";
       request.clientSoftwareVersion = "1";
