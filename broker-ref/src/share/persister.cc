@@ -2,6 +2,8 @@
 
 #include <list>
 
+#include "base/check.h"
+
 namespace klamm::broker::share {
 namespace {
 
@@ -103,6 +105,7 @@ void StateRequestQueue<Request>::finish(const std::shared_ptr<Call>& call, const
     call->done({.errorCode = ErrorCode::CoordinatorNotAvailable});
     return;
   }
+  KLAMM_CHECK(Request::kApiKey != coordinator::DeleteState::kApiKey);  // a deletion is never retried; see send()
   queued_.emplace(next, call);
   flusher_.runBy(next);
 }

@@ -1,5 +1,6 @@
 #include "admin/call.h"
 
+#include "base/check.h"
 #include "client/network/direct_node.h"
 #include "protocol/03_metadata.h"
 
@@ -78,6 +79,7 @@ void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) 
   client_.loop().schedule(until, [this, weak = std::weak_ptr(call)] {
     const auto due = weak.lock();
     if (!due) return;
+    KLAMM_CHECK(!closed_ || pendingRetries_.empty());  // a call that has given up must not run again
     const bool wasPending = pendingRetries_.erase(due) != 0;
     if (wasPending) due->retry();
   });

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/crc32c.h"
 
 namespace klamm::record {
@@ -77,6 +78,7 @@ void BatchBuilder::extend(BatchMemory memory) {
     use(std::move(memory));
     return;
   }
+  KLAMM_CHECK(start_ <= size_ && size_ - start_ <= memory_.capacity);
   filled_.emplace_back(memory_.bytes, BytesView(memory_.bytes.get(), size_ - start_));
   memory_ = std::move(memory);
   start_ = size_;
@@ -105,6 +107,7 @@ std::size_t BatchBuilder::compressedSize(float ratio) const noexcept {
 }
 
 Status BatchBuilder::compress(Compression compression, const MemorySource& source, CompressionScratch& scratch) {
+  KLAMM_CHECK(!isCompressed());
   auto& [input, output] = scratch;
   const std::byte* batch = memory_.bytes.get();
   if (!filled_.empty()) {  // the codecs take one buffer

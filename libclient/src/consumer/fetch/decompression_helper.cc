@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <new>
 
+#include "base/check.h"
 #include "compress/codec.h"
 
 namespace klamm::consumer {
@@ -71,6 +72,7 @@ void BatchWindow::decompress() {
     if (!records) return;
     room -= std::min(room, std::max(records->bytes().size(), kMinBatchCost));
     const MutexLock lock(mutex_);
+    KLAMM_CHECK(decompressed_.empty() || start < decompressed_.back().batch);  // take() relies on the order
     if (start >= next_) decompressed_.push_back({start, std::move(*records)});
   }
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "record/message_set.h"
 
 namespace klamm::consumer {
@@ -152,6 +153,7 @@ void FetchedPartition::nextMessages() {
 }
 
 void FetchedPartition::nextBatch(DecompressionHelper* helper) {
+  KLAMM_CHECK(!inBatch_ && !readError_);  // or records would be skipped
   if (record::startsWithMessage(batches_.rest())) [[unlikely]] {
     nextMessages();
     return;
@@ -232,6 +234,7 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
   }
   // If the last record has just met the limit, the response must not stay in memory until the next poll.
   if (!inBatch_ && !readError_ && batches_.rest().empty()) nextBatch(helper);
+  KLAMM_CHECK(out.count == before || position_ > from);  // or the records would belong to no partition
   if (position_ > from) {
     out.partitions.push_back({.partition = source_.partition,
                               .firstRun = firstRun,

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/check.h"
 #include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {
@@ -33,6 +34,7 @@ bool EpochChecks::isForeign(const TopicPartition& partition, std::int32_t epoch,
 
 std::optional<std::int64_t> EpochChecks::takeEnd(const TopicPartition& partition, std::int64_t offset) {
   Check& check = checks_.at(partition);
+  KLAMM_CHECK(check.isForeign);
   if (check.offset != offset) return std::nullopt;
   return std::exchange(check.end, std::nullopt);
 }
@@ -60,6 +62,7 @@ void EpochChecks::requestMetadata(client::NodeId node, const std::set<std::strin
   for (const std::string& topic : topics) request.topics->push_back({.name = topic});
   network_.send(node, client::Channel::General, std::move(request), {.timeout = requestTimeout_},
                 lifetime_.guard([this, node](Result<protocol::MetadataResponse> response) {
+                  KLAMM_CHECK(inFlight_.contains(node));
                   inFlight_.erase(node);
                   if (response)
                     onResponse(node, *response);

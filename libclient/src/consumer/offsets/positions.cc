@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
@@ -124,6 +125,7 @@ void Positions::raise(PartitionState& state, Error error) {
 // ---- committed offsets ----------------------------------------------------------------------------------------------
 
 void Positions::startWithoutCommit(PartitionState& state) {
+  KLAMM_CHECK(state.phase == Phase::Initializing && !state.isLookingUp);  // a seek or a commit takes precedence
   if (shared_.subscriptions.requestInitialReset(state)) {
     log_.info("{}-{} has no committed offset, so auto.offset.reset applies", state.name->topic, state.name->partition);
     noteMetadata(state, *metadata_.snapshot());

@@ -3,6 +3,8 @@
 #include <limits>
 #include <unordered_set>
 
+#include "base/check.h"
+
 namespace klamm::broker::coordinator {
 namespace {
 
@@ -170,6 +172,7 @@ GroupResult OffsetManager::commitOffsets(const RequestInfo& info, const protocol
     }
     response.topics.push_back(std::move(reported));
   }
+  KLAMM_CHECK(groupError == ErrorCode::None || result.records.empty());  // a fenced member commits nothing
   result.reply(std::move(respond), std::move(response));
   return result;
 }
