@@ -1,6 +1,5 @@
 #include "coordinator/shard_host.h"
 
-#include "base/check.h"
 #include "coordinator/group/group_shard.h"
 #include "coordinator/share/share_shard.h"
 #include "coordinator/transaction/transaction_shard.h"
@@ -50,7 +49,7 @@ void ShardHost<Shard>::onImage(const image::ClusterImage& image) {
   }
   if (const image::TopicImage* topic = image.topic(Shard::kTopic)) {
     topicId_ = topic->id;
-    KLAMM_CHECK(shards_.size() <= topic->partitions.size());
+    // A snapshot replaces the whole image, so it may have fewer partitions. Their shards then stay, and resign.
     for (std::size_t i = shards_.size(); i < topic->partitions.size(); ++i) {
       shards_.push_back({.runtime = std::make_unique<Runtime>(static_cast<std::int32_t>(i), *writer_, config_,
                                                               loop_.clock(), random_, log_)});

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "base/check.h"
 #include "image/features.h"
 
 namespace klamm::broker::coordinator {
@@ -25,11 +24,9 @@ void TransactionCoordinator::onImage(const image::ClusterImage& image) {
     epochs_.clear();
   }
   if (const image::TopicImage* topic = image.topic(kTransactionsTopic)) {
-    epochs_.resize(topic->partitions.size(), -1);
-    for (std::size_t i = 0; i < epochs_.size(); ++i) {
-      KLAMM_CHECK(topic->partitions[i].leaderEpoch >= epochs_[i]);
-      epochs_[i] = topic->partitions[i].leaderEpoch;
-    }
+    // The host keeps its shards even if a snapshot has fewer partitions.
+    epochs_.resize(std::max(epochs_.size(), topic->partitions.size()), -1);
+    for (std::size_t i = 0; i < topic->partitions.size(); ++i) epochs_[i] = topic->partitions[i].leaderEpoch;
   }
   host_.onImage(image);
   markers_.wake();

@@ -58,6 +58,8 @@ void ReplicaFetcher::add(const Partition& partition) {
 
 Partition* ReplicaFetcher::find(const Key& key, const PartitionFetchState& fetchState) const {
   Partition* partition = options_.replicas.find(key.topicId, key.partition);
+  // A PartitionRecord can make this broker the leader without a new leader epoch.
+  if (partition != nullptr && partition->isLeader()) return nullptr;
   return partition != nullptr && partition->leaderEpoch() == fetchState.leaderEpoch ? partition : nullptr;
 }
 
