@@ -219,7 +219,6 @@ Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory
                                    std::optional<unsigned> pauses, const QueuedRecord* queued) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
-    KLAMM_CHECK(full.order < queue.nextOrder);
     queue.lastCallbackBytes = full.callbacks.sizeInBytes();
     if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }

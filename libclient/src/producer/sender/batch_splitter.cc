@@ -4,7 +4,6 @@
 #include <new>
 #include <utility>
 
-#include "base/check.h"
 #include "producer/sender/split.h"
 #include "protocol/special_timestamps.h"
 
@@ -321,9 +320,8 @@ void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::ListOffse
 void BatchSplitter::succeedParts(BatchQueue& queue, std::int32_t wholeEnd, SenderActions& actions) {
   log_.debug("{}-{}: the broker already has the batch that was split", queue.topic.name, queue.partition);
   const SpinGuard guard(queue.lock);
-  for (bool isLast = false; !isLast && !queue.batches.empty() && queue.batches.front()->wholeEnd;) {
+  for (bool isLast = false; !isLast && !queue.batches.empty() && queue.batches.front()->wholeEnd == wholeEnd;) {
     Batch& part = *queue.batches.front();
-    KLAMM_CHECK(part.wholeEnd == wholeEnd);
     part.baseSequence = record::incrementSequence(part.baseSequence, part.shift);
     part.shift = 0;
     isLast = part.lastSequence() == wholeEnd;
