@@ -34,7 +34,7 @@ bool LogCleanerManager::hasPass(const Partition& partition) const {
 void LogCleanerManager::search() {
   if (passes_.size() >= config_.threads || isSearching_) return;
   isSearching_ = true;
-  options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = Candidate()]() mutable {
+  options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = LogToClean()]() mutable {
     Partition* partition = options_.replicas.after(cursor);
     if (partition == nullptr) {
       finishSearch(dirtiest);

@@ -65,18 +65,18 @@ TEST(BootstrapNames, NeverFailOnceAnyNameResolves) {
   const TimePoint begin = TimePoint(std::chrono::hours(1));
   const Error reason(ErrorCode::ResolveFailed, "x: no address");
   BootstrapResolution names(2, std::chrono::seconds(1));
-  names.unresolved(-1, begin, reason);
-  names.unresolved(-1, begin + std::chrono::seconds(9), reason);
+  names.onUnresolved(-1, begin, reason);
+  names.onUnresolved(-1, begin + std::chrono::seconds(9), reason);
   EXPECT_FALSE(names.failure()) << "the other name has not been tried yet";
-  names.resolved();
-  names.unresolved(-2, begin + std::chrono::seconds(9), reason);
+  names.onResolved();
+  names.onUnresolved(-2, begin + std::chrono::seconds(9), reason);
   EXPECT_FALSE(names.failure());
 }
 
 TEST(BootstrapNames, NeverFailWithoutATimeout) {
   BootstrapResolution names(1, {});
   for (int hour = 0; hour < 9; ++hour)
-    names.unresolved(-1, TimePoint(std::chrono::hours(hour)), ErrorCode::ResolveFailed);
+    names.onUnresolved(-1, TimePoint(std::chrono::hours(hour)), ErrorCode::ResolveFailed);
   EXPECT_FALSE(names.failure());
 }
 
