@@ -109,7 +109,7 @@ class AwaitedBatches : public SenderHarness {
     BatchQueue& queue = *lastAppended.queue;
     const auto lastOrder = [&] {
       const SpinGuard guard(queue.lock);
-      return queue.batches.back()->order;
+      return queue.batches.back()->order.number;
     };
     const bool isFirst = queue.addWaiter(lastOrder());
     for (int i = 1; i < threads; ++i) EXPECT_FALSE(queue.addWaiter(lastOrder()));

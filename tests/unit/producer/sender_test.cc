@@ -462,6 +462,41 @@ TEST_F(Sender, SplitsBatchRejectedAsTooLarge) {
   EXPECT_TRUE(accumulator->outstanding().empty());
 }
 
+TEST_F(Sender, ABatchThatIsSplitManyTimesStaysInOrder) {
+  constexpr int kRecords = 20'479;
+  settings.linger = 5ms;
+  settings.batchSize = 1'000'000;
+  settings.maxInFlight = 1;
+  startPlain();
+  for (int i = 0; i < kRecords; ++i) send(std::to_string(i));
+  advance(5ms);
+  int stored = 0;
+  while (pendingRequestCount() > 0) {
+    auto request = takeProduceRequest();
+    const Strings values = onlyBatchOf(request).values;
+    ASSERT_EQ(values.front(), std::to_string(stored));
+    if (stored < 100 && values.size() > 1) {
+      respondWithError(std::move(request), ErrorCode::MessageTooLarge);
+    } else {
+      respondWithSuccess(std::move(request), stored);
+      stored += static_cast<int>(values.size());
+    }
+    advance(5ms);
+  }
+  EXPECT_EQ(stored, kRecords);
+}
+
+TEST_F(Sender, AnOffsetThatWouldOverflowIsReportedAsUnknown) {
+  settings.linger = 5ms;
+  startPlain();
+  send("a");
+  send("b");
+  advance(5ms);
+  respondWithSuccess(takeProduceRequest(), INT64_MAX);
+  ASSERT_EQ(results.size(), 2U);
+  EXPECT_TRUE(results[1].ends_with("@-1")) << results[1];
+}
+
 TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
   startPlain();
   const Header headers[] = {{"trace", asBytes("17")}, {"null", std::nullopt}, {"empty", asBytes("")}};

@@ -4,6 +4,7 @@
 #include <klamm/detail/producer_backend.h>
 
 #include <atomic>
+#include <compare>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -31,6 +32,13 @@ struct ProducerIdentity {
   std::int16_t epoch = record::kNoProducerEpoch;
   [[nodiscard]] bool valid() const noexcept { return id != record::kNoProducerId; }
   friend bool operator==(const ProducerIdentity&, const ProducerIdentity&) = default;
+};
+
+/// A batch's position within its partition. The parts of a split batch keep its number. Threading: value type.
+struct BatchOrder {
+  std::uint64_t number = 0;
+  std::int32_t firstRecord = 0;  ///< index in the original batch
+  friend auto operator<=>(const BatchOrder&, const BatchOrder&) = default;
 };
 
 /// Adds one to an atomic counter until destruction or reset(). Threading: value type.
@@ -93,8 +101,7 @@ struct Batch {
   std::uint32_t waiters = 0;  ///< threads that blocked on the futures of its records while it was open
   RecordCallbacks callbacks = {};
   TimePoint createdAt;
-  std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting
-  std::uint64_t orderSpan = 1;
+  BatchOrder order = {};
   std::uint64_t generation = 0;  ///< for flush()
 
   BufferChain encoded = {};
@@ -146,7 +153,7 @@ struct Completion {
   RecordCallbacks callbacks = {};
   std::uint64_t generation = 0;
   std::int32_t records = 0;  ///< with or without a callback; set if the batch failed
-  std::uint64_t order = 0;   ///< Batch::order, if the batch was acknowledged
+  BatchOrder order = {};     ///< Batch::order, if the batch was acknowledged
   Error error = {};
   std::int64_t baseOffset = -1;
   std::int64_t logAppendTime = record::kNoTimestamp;

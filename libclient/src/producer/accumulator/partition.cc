@@ -29,9 +29,10 @@ void BatchQueue::updateReady(const ProducerSettings& settings) {
   readyAt.store(at);
 }
 
-bool BatchQueue::addWaiter(std::uint64_t order) {
+bool BatchQueue::addWaiter(std::uint64_t batchNumber) {
   const SpinGuard guard(lock);
-  if (batches.empty() || batches.back()->order != order || !batches.back()->is(BatchState::Open)) return false;
+  if (batches.empty() || batches.back()->order.number != batchNumber || !batches.back()->is(BatchState::Open))
+    return false;
   if (batches.size() == 1) isAwaited.store(true);
   ++batches.back()->waiters;
   return batches.back()->waiters == 1;

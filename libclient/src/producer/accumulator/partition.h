@@ -47,7 +47,7 @@ struct BatchQueue {
   SpinLock lock;
   std::deque<std::unique_ptr<Batch>> batches KLAMM_GUARDED_BY(lock);
   std::size_t stickyBytes KLAMM_GUARDED_BY(lock) = 0;  ///< bytes appended since this became the sticky partition
-  std::uint64_t nextOrder KLAMM_GUARDED_BY(lock) = 0;
+  std::uint64_t nextBatchNumber KLAMM_GUARDED_BY(lock) = 0;
   std::size_t lastCallbackBytes KLAMM_GUARDED_BY(lock) =
       0;                                            ///< size of the last batch's callbacks, as a hint for the next
   std::size_t lastSize KLAMM_GUARDED_BY(lock) = 0;  ///< size of the last batch, as a hint for the next
@@ -67,8 +67,8 @@ struct BatchQueue {
     const BrokerBackpressure* backpressure = hints.broker.load();
     return backpressure != nullptr && backpressure->isFull();
   }
-  /// Counts a thread that blocks on the batch with this order, if that is open. Returns true for its first waiter.
-  [[nodiscard]] bool addWaiter(std::uint64_t order) KLAMM_EXCLUDES(lock);
+  /// Counts a thread that blocks on the batch with this number, if that is open. Returns true for its first waiter.
+  [[nodiscard]] bool addWaiter(std::uint64_t batchNumber) KLAMM_EXCLUDES(lock);
   /// Recomputes readyAt, length and isAwaited.
   void updateReady(const ProducerSettings& settings) KLAMM_REQUIRES(lock);
   /// Inserts a batch by its order, so a retry precedes newer batches. If this throws, the caller keeps the batch.
@@ -121,7 +121,7 @@ struct ReplicationWait {
     Sequence,  ///< if that record is not in the epoch that we knew: what is the leader's last sequence?
     Offsets,   ///< the log end offset, and then the high watermark
   };
-  std::uint64_t order = 0;  ///< of the batch that waits
+  BatchOrder order = {};  ///< of the batch that waits
   client::NodeId leader = -1;
   std::int32_t leaderEpoch = -1;
   Step step = Step::Offsets;

@@ -13,7 +13,6 @@
 namespace klamm::producer {
 namespace {
 
-constexpr std::uint64_t kOrderSpan = 1U << 20;
 /// Maximum overhead of a record in bytes: length 5, attributes 1, timestamp 10, offset 5, key, value and header lengths
 /// 5 each.
 constexpr std::size_t kRecordOverhead = 36;
@@ -127,7 +126,7 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
         }
         if (!write(queue, *batch, record, size, callback))
           return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
-        if (record.future != nullptr) record.future->setBatch(queue, batch->order);
+        if (record.future != nullptr) record.future->setBatch(queue, batch->order.number);
         if (queued != nullptr) outstanding_.backdate(batch->generation, queued->generation);
         return finishAppend(queue, *batch, partition < 0, size.record, memory);
       }
@@ -219,6 +218,7 @@ Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory
                                    std::optional<unsigned> pauses, const QueuedRecord* queued) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
+    KLAMM_CHECK(full.order.number < queue.nextBatchNumber);
     queue.lastCallbackBytes = full.callbacks.sizeInBytes();
     if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }
@@ -239,9 +239,7 @@ Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory
     return nullptr;
   }
   batch->sizeLimit = std::min(settings_.batchSize, queue.topic.limit.ceiling());
-  batch->order = queue.nextOrder;
-  batch->orderSpan = kOrderSpan;
-  queue.nextOrder += kOrderSpan;
+  batch->order.number = queue.nextBatchNumber++;
   queue.batches.back() = std::move(batch);
   return queue.batches.back().get();
 }
@@ -267,7 +265,7 @@ bool RecordAccumulator::compressFilled(BatchQueue& queue) {
   // Leave one waiting batch to the I/O thread. Help only when a second one is waiting.
   if (waiting_.load(std::memory_order_relaxed) < 2) return false;
   record::BatchBuilder builder;
-  std::uint64_t order = 0;
+  BatchOrder order;
   {
     const SpinGuard guard(queue.lock);
     if (queue.batches.size() < 2) return false;

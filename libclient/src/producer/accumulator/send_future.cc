@@ -12,10 +12,10 @@
 
 namespace klamm::producer {
 
-void FutureLink::awaitBatch(BatchQueue& queue, std::uint64_t order) {
+void FutureLink::awaitBatch(BatchQueue& queue, std::uint64_t batchNumber) {
   if (!owningProcess_.isCurrent()) return;
   const MutexLock lock(mutex_);
-  if (wakeSender_ && queue.addWaiter(order)) wakeSender_();
+  if (wakeSender_ && queue.addWaiter(batchNumber)) wakeSender_();
 }
 
 void FutureLink::logUnread(std::string_view topic, const Error& error, TimePoint now) noexcept {
@@ -87,7 +87,7 @@ void SendState::abandon() noexcept {
 
 bool SendState::waitUntil(TimePoint deadline) {
   if (isReady()) return true;
-  if (queue_ != nullptr && !wasAwaited_.exchange(true)) link_->awaitBatch(*queue_, order_);
+  if (queue_ != nullptr && !wasAwaited_.exchange(true)) link_->awaitBatch(*queue_, batchNumber_);
   const MutexLock lock(mutex_);
   if (!completed_) completed_.emplace();
   const auto ready = [this] { return isReady(); };

@@ -27,8 +27,8 @@ class FutureLink {
   /// `wakeSender` must not throw or block. If it is null, a waiting thread leaves its batch alone.
   FutureLink(Log log, std::function<void()> wakeSender) : log_(std::move(log)), wakeSender_(std::move(wakeSender)) {}
 
-  /// Notes that a thread waits for the batch with this Batch::order, if that is still open.
-  void awaitBatch(BatchQueue& queue, std::uint64_t order) KLAMM_EXCLUDES(mutex_);
+  /// Notes that a thread waits for the batch with this number, if that is still open.
+  void awaitBatch(BatchQueue& queue, std::uint64_t batchNumber) KLAMM_EXCLUDES(mutex_);
   void logUnread(std::string_view topic, const Error& error, TimePoint now) noexcept KLAMM_EXCLUDES(mutex_);
   /// After this returns, nothing uses the producer's queues, `wakeSender` or the log sink.
   void detach() noexcept KLAMM_EXCLUDES(mutex_);
@@ -56,9 +56,9 @@ class SendState {
   ~SendState();
 
   void setProducer(std::shared_ptr<producer::FutureLink> link) noexcept { link_ = std::move(link); }
-  void setBatch(producer::BatchQueue& queue, std::uint64_t order) noexcept {
+  void setBatch(producer::BatchQueue& queue, std::uint64_t batchNumber) noexcept {
     queue_ = &queue;
-    order_ = order;
+    batchNumber_ = batchNumber;
   }
 
   void complete(const RecordMetadata& sent, const Error& error) noexcept KLAMM_EXCLUDES(mutex_);
@@ -73,7 +73,7 @@ class SendState {
  private:
   std::shared_ptr<producer::FutureLink> link_;  ///< null until setProducer()
   producer::BatchQueue* queue_ = nullptr;
-  std::uint64_t order_ = 0;
+  std::uint64_t batchNumber_ = 0;
   std::atomic<bool> wasAwaited_ = false;
   std::atomic<bool> isReady_ = false;
   bool isReported_ = false;

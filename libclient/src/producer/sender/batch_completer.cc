@@ -30,7 +30,7 @@ Error withAdviceForOldBrokers(const Error& error, const ProducerSettings& settin
   return error;
 }
 
-bool hasUnfinishedBatchBefore(const PartitionSendState& state, std::uint64_t order) {
+bool hasUnfinishedBatchBefore(const PartitionSendState& state, BatchOrder order) {
   return !state.sequences.inFlight.empty() && state.sequences.inFlight.front()->order < order;
 }
 

@@ -77,8 +77,7 @@ void IdempotentState::onReturn(Batch& batch, ErrorCode response) noexcept {
 void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t baseOffset) {
   remove(partition, batch);
   constexpr std::int64_t kUnknown = std::numeric_limits<std::int64_t>::max();
-  partition.lastAckedOffset =
-      baseOffset < 0 || baseOffset > kUnknown - batch.count ? kUnknown : baseOffset + batch.count - 1;
+  partition.lastAckedOffset = baseOffset < 0 ? kUnknown : baseOffset + batch.count - 1;
   if (batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence) {
     requestBump(partition);  // written under an outdated sequence
     return;

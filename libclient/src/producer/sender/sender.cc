@@ -609,8 +609,10 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
-    completer_.noteAccepted(*batch, error ? -1 : partitionResponse.baseOffset);
-    completer_.succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
+    const bool overflows = partitionResponse.baseOffset > INT64_MAX - batch->count;
+    const std::int64_t baseOffset = error || overflows ? -1 : partitionResponse.baseOffset;
+    completer_.noteAccepted(*batch, baseOffset);
+    completer_.succeed(*batch, baseOffset, partitionResponse.logAppendTimeMs, actions);
     return;
   }
   if (reaction == client::Reaction::RefreshMetadata)

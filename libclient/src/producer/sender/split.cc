@@ -23,7 +23,7 @@ std::unique_ptr<Batch> newPart(const Batch& whole) {
 
 /// Numbers the parts and distributes the callbacks.
 void handOver(Batch& whole, const std::vector<Batch*>& parts) {
-  std::uint64_t order = whole.order;
+  BatchOrder order = whole.order;
   std::int32_t sequence = whole.baseSequence;
   std::vector<std::int32_t> ends;
   for (const Batch* part : parts) ends.push_back(part->builder.count() + (ends.empty() ? 0 : ends.back()));
@@ -32,11 +32,7 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
   for (Batch* part : parts) {
     part->count = part->builder.count();
     part->order = order;
-    // Divide the span by records. Equal shares would run out if the broker keeps rejecting the parts.
-    const std::uint64_t share =
-        whole.orderSpan * static_cast<std::uint64_t>(part->count) / static_cast<std::uint64_t>(ends.back());
-    part->orderSpan = std::max<std::uint64_t>(1, share);
-    order += part->orderSpan;
+    order.firstRecord += part->count;
     part->identity = whole.identity;
     part->lastFailure = whole.lastFailure;
     part->maybeWritten = whole.maybeWritten;
