@@ -345,8 +345,13 @@ struct ConsumerFixture {
     Thread(ConsumerFixture& fixture, ConsumerShared& shared)
         : fixture(fixture),
           driver_(fixture.settings, shared,
-                  DriverContext{fixture.network, fixture.metadata, fixture.coordinators, fixture.clock, *fixture.random,
-                                fixture.driverLog, [&fixture](TimePoint when) { fixture.wakeAt = when; }}) {}
+                  DriverContext{.network = fixture.network,
+                                .metadata = fixture.metadata,
+                                .coordinators = fixture.coordinators,
+                                .clock = fixture.clock,
+                                .random = *fixture.random,
+                                .log = fixture.driverLog,
+                                .wakeAt = [&fixture](TimePoint when) { fixture.wakeAt = when; }}) {}
     ConsumerDriver& driver() override { return driver_; }
     client::Metadata& metadata() override { return fixture.metadata; }
     const Clock& clock() const override { return fixture.clock; }

@@ -35,7 +35,7 @@ TEST(PendingRecords, KeepsCallablesOfEverySizeAndTheirResultsInOrder) {
     RecordCallbacks pending;
     EXPECT_TRUE(pending.empty());
     for (std::int32_t n = 0; n < 300; ++n) {
-      const Record record{1'700'000'000'000 + n, 2 * n, n % 3 - 1, n};
+      const Record record{.timestamp = 1'700'000'000'000 + n, .index = 2 * n, .keySize = n % 3 - 1, .valueSize = n};
       records.push_back(record);
       const std::array<char, 29> large = {static_cast<char>(n)};
       if (n % 3 == 0)
@@ -71,7 +71,8 @@ TEST(PendingRecords, PreservesWidelySpacedTimestamps) {
     std::vector<Record> records;
     for (const std::int64_t at : {first, base, base + int32, base + int32 + 1, base - int32, base - int32 - 1,
                                   base - int32 - 2, std::int64_t{0}, std::int64_t{5}, farthest}) {
-      records.push_back({at, static_cast<std::int32_t>(records.size()), -1, 1});
+      records.push_back(
+          {.timestamp = at, .index = static_cast<std::int32_t>(records.size()), .keySize = -1, .valueSize = 1});
       add(pending, [](const RecordMetadata&, const Error&) {}, records.back());
     }
     EXPECT_TRUE(callAll(pending) == records);
@@ -84,14 +85,17 @@ TEST(PendingRecords, SplitRenumbersEachPartFromZero) {
   std::vector<std::int64_t> called;
   for (const std::int32_t index : {0, 1, 4, 5, 9})
     add(whole, [&called, owned](const RecordMetadata& sent, const Error&) { called.push_back(sent.offset); },
-        {100 + index, index, 0, 0});
+        {.timestamp = 100 + index, .index = index, .keySize = 0, .valueSize = 0});
   std::vector<RecordCallbacks> parts = whole.split(std::array{2, 4, 10});
   EXPECT_TRUE(whole.empty());
   EXPECT_EQ(owned.use_count(), 6) << "each callback should be held once";
   ASSERT_EQ(parts.size(), 3U);
-  EXPECT_TRUE(callAll(parts[0]) == (std::vector<Record>{{100, 0, 0, 0}, {101, 1, 0, 0}}));
+  EXPECT_TRUE(callAll(parts[0]) == (std::vector<Record>{{.timestamp = 100, .index = 0, .keySize = 0, .valueSize = 0},
+                                                        {.timestamp = 101, .index = 1, .keySize = 0, .valueSize = 0}}));
   EXPECT_TRUE(parts[1].empty());
-  EXPECT_TRUE(callAll(parts[2]) == (std::vector<Record>{{104, 0, 0, 0}, {105, 1, 0, 0}, {109, 5, 0, 0}}));
+  EXPECT_TRUE(callAll(parts[2]) == (std::vector<Record>{{.timestamp = 104, .index = 0, .keySize = 0, .valueSize = 0},
+                                                        {.timestamp = 105, .index = 1, .keySize = 0, .valueSize = 0},
+                                                        {.timestamp = 109, .index = 5, .keySize = 0, .valueSize = 0}}));
   EXPECT_EQ(called, (std::vector<std::int64_t>{0, 1, 0, 1, 5}));
 }
 

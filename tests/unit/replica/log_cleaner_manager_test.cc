@@ -38,7 +38,14 @@ class Cleaning : public ReplicaManagerTest {
       return thread_;
     };
     const Log lines([this](LogLevel, std::string_view line) { warnings_.emplace_back(line); }, LogLevel::Warn);
-    cleaner_.emplace(LogCleanerManager::Options{*manager_, *logs_, worker_, threadAt, loop_, slicer_, *random_, lines},
+    cleaner_.emplace(LogCleanerManager::Options{.replicas = *manager_,
+                                                .logs = *logs_,
+                                                .worker = worker_,
+                                                .cleanerAt = threadAt,
+                                                .loop = loop_,
+                                                .slicer = slicer_,
+                                                .random = *random_,
+                                                .log = lines},
                      config_);
   }
   std::vector<std::string> unfinishedFiles() {

@@ -18,7 +18,12 @@ class Retention : public ReplicaManagerTest {
     }
   }
   std::int64_t startAfter(Millis time) {
-    const RetentionChecker checker({*manager_, *logs_, worker_, loop_, slicer_, Millis(100)});
+    const RetentionChecker checker({.replicas = *manager_,
+                                    .logs = *logs_,
+                                    .worker = worker_,
+                                    .loop = loop_,
+                                    .slicer = slicer_,
+                                    .interval = Millis(100)});
     loop_.advance(time);
     return log().logStartOffset();
   }
