@@ -258,7 +258,8 @@ Status Broker::run(const std::string& voters) {
   Components& components = *components_;
   if (!voters.empty()) options_.config.set("controller.quorum.voters", voters);
   std::map<std::string, std::string> hosts;
-  for (const auto& endpoint : endpointsOf(components.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
+  for (const auto& endpoint : endpointsOf(components.server.get(), /*needsHosts=*/true))
+    hosts[endpoint.listener] = endpoint.host;
   KLAMM_TRY_ASSIGN(auto tls, server::tlsToControllers(options_.config));
   const std::string listener = config::interBrokerListenerOf(options_.config);
   const bool hasPeers = options_.config.isSet("controller.listener.names");
@@ -281,9 +282,9 @@ Status Broker::run(const std::string& voters) {
                    .quorumWorker = hasPeers ? components.quorumWorker.get() : nullptr,
                    .cleanerAt = std::bind_front(&Components::cleanerAt, &components),
                    .log = components.log,
-                   .endpoints = endpointsOf(components.server.get(), false),
+                   .endpoints = endpointsOf(components.server.get(), /*needsHosts=*/false),
                    .defaultHosts = std::move(hosts),
-                   .controllerEndpoints = endpointsOf(components.controllerServer.get(), true),
+                   .controllerEndpoints = endpointsOf(components.controllerServer.get(), /*needsHosts=*/true),
                    .bootId = platform::bootId(),
                    .failed = [this](const Error& error) { fail(error); },
                    .transport = components.transport.get(),

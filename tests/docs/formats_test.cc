@@ -103,8 +103,8 @@ Uuid topicId() { return Uuid::parse("kigpSOhXRHeHddQ-3ncddg").value(); }
 Dumps heartbeat() {
   const protocol::HeartbeatRequest request{.groupId = "g", .generationId = 1, .memberId = "m"};
   const protocol::HeartbeatResponse response{.errorCode = ErrorCode::UnknownMemberId};
-  return {dump(protocol::encodeRequest(request, 4, 7, "c").value()),
-          dump(protocol::encodeResponse(response, 4, 7).value())};
+  return {dump(protocol::encodeRequest(request, /*version=*/4, 7, "c").value()),
+          dump(protocol::encodeResponse(response, /*version=*/4, 7).value())};
 }
 
 Buffer firstBatch(compress::CompressionType codec = compress::CompressionType::None) {
@@ -177,7 +177,7 @@ std::map<std::string, Dumps> encodedExamples() {
       {"Consumer protocol",
        {dump(consumer::encodeSubscription({.topics = {"t"}}).value()),
         dump(consumer::encodeAssignment({.partitions = {{"t", 0}}}).value())}},
-      {"Cluster metadata record", {dump(protocol::encodeMetadata(topic, 0).value())}},
+      {"Cluster metadata record", {dump(protocol::encodeMetadata(topic, /*version=*/0).value())}},
   };
 }
 

@@ -52,9 +52,9 @@ std::string escapeControls(std::string_view text, bool keepsLines) {
 
 }  // namespace
 
-std::string printable(std::string_view text) { return escapeControls(text, false); }
+std::string printable(std::string_view text) { return escapeControls(text, /*keepsLines=*/false); }
 
-std::string printableLines(std::string_view text) { return escapeControls(text, true); }
+std::string printableLines(std::string_view text) { return escapeControls(text, /*keepsLines=*/true); }
 
 bool usesColor(int descriptor) noexcept {
   const char* const noColor = std::getenv("NO_COLOR");

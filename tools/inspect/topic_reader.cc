@@ -96,7 +96,8 @@ struct LeaderLookups {
     ViewConsumer& consumer = reader.consumer(search.isReadCommitted);
     if (!begin.isStarted()) {
       consumer.beginningOffsetsAsync(partitions, begin.callback(partitions.size()), timeout);
-      reader.consumer(false).endOffsetsAsync(partitions, highWatermark.callback(partitions.size()), timeout);
+      reader.consumer(/*isReadCommitted=*/false)
+          .endOffsetsAsync(partitions, highWatermark.callback(partitions.size()), timeout);
       return false;
     }
     for (const OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since, &until}) {

@@ -33,8 +33,8 @@ std::string_view edgeOf(std::string_view text, std::size_t width, bool isEnd) {
 /// Cuts valid UTF-8 to `width`, which must not be 0. Drops the middle, because long names often differ only at the end.
 std::string cutToWidth(std::string text, std::size_t width) {
   if (displayWidth(text) <= width) return text;
-  const std::string_view start = edgeOf(text, (width - 1) / 2, false);
-  return fmt::format("{}…{}", start, edgeOf(text, width - 1 - displayWidth(start), true));
+  const std::string_view start = edgeOf(text, (width - 1) / 2, /*isEnd=*/false);
+  return fmt::format("{}…{}", start, edgeOf(text, width - 1 - displayWidth(start), /*isEnd=*/true));
 }
 
 std::string painted(const std::string& text, Style style, const Canvas& canvas) {

@@ -296,7 +296,7 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
                 const StopSignal& stop, std::optional<Admin>& partitionAdmin) {
   const std::string& topic = words.front();
   if (words.size() == 1 && isTerminal(0)) say("Type one record per line, and end with Ctrl-D.");
-  LineReader lines(standardInput(stop, false, report.failureDescriptor()),
+  LineReader lines(standardInput(stop, /*prompt=*/false, report.failureDescriptor()),
                    {.onlyLineFeed = true, .maxLength = 4 * kMaxSendBytes});
   std::int32_t partitions = 0;
   for (std::uint64_t number = 1;; ++number) {

@@ -82,7 +82,7 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
   // A SASL listener only closes the connection, as a broker that is stopping does too. So once is not enough.
   constexpr int kLoginAttempts = 3;
   for (int attempt = 1;; ++attempt) {
-    RefusalProbe probe(inspect::readerConfig(config, false));
+    RefusalProbe probe(inspect::readerConfig(config, /*isReadCommitted=*/false));
     try {
       if (const std::size_t count = probe.consumer.partitionsFor(topic, timeout).size(); count > 0)
         return {static_cast<std::int32_t>(count)};

@@ -43,7 +43,7 @@ std::string sortedJson(const std::string& text) {
   const auto tree = JsonTree::parse(text, kMaxJsonDepth, /*allowComments=*/true);
   if (!tree) return text;
   std::string sorted;
-  tree->print(sorted, true);
+  tree->print(sorted, /*sortKeys=*/true);
   return sorted;
 }
 

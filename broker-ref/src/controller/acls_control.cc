@@ -104,7 +104,7 @@ bool AclCreation::step() {
 Status AclCreation::create(const image::Acl& acl) {
   KLAMM_TRY(checkAcl(acl, context_.image));
   if (context_.image.acls().contains(acl) || created_.contains(acl)) return {};
-  KLAMM_TRY(outcome.records.add(image::StoredAcl{acl, Uuid::random(context_.random)}.toRecord(), 0));
+  KLAMM_TRY(outcome.records.add(image::StoredAcl{acl, Uuid::random(context_.random)}.toRecord(), /*version=*/0));
   created_.insert(acl);
   return {};
 }
@@ -150,7 +150,7 @@ Status AclDeletion::remove(const image::AclFilter& filter, std::vector<MatchingA
       return fail(ErrorCode::PolicyViolation,
                   fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclsPerRequest));
     }
-    KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, 0));
+    KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, /*version=*/0));
     listed.push_back(matchOf(*acl));
     spareBytes_ += kRepeats * bytesOf(listed.back());
   }

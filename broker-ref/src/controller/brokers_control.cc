@@ -24,12 +24,12 @@ Result<RecordList> registrationRecords(const BrokerRegistration& broker, std::in
   registration.rack = broker.rack;
   registration.fenced = true;
   registration.logDirs = broker.logDirs;
-  KLAMM_TRY(records.add(registration, 4));
+  KLAMM_TRY(records.add(registration, /*version=*/4));
   protocol::BrokerRegistrationChangeRecord live;
   live.brokerId = broker.id;
   live.brokerEpoch = offset;
   live.fenced = -1;
-  KLAMM_TRY(records.add(live, 0));
+  KLAMM_TRY(records.add(live, /*version=*/0));
   return records;
 }
 
@@ -98,7 +98,7 @@ Result<RecordList> leadershipRecords(const image::ClusterImage& image, const Bro
         directory = actual;
         change.directories = std::move(directories);
       }
-      KLAMM_TRY(records.add(change, 2));
+      KLAMM_TRY(records.add(change, /*version=*/2));
     }
   }
   return records;
@@ -121,7 +121,7 @@ ControllerResult<protocol::AllocateProducerIdsResponse> allocateProducerIds(
   block.brokerId = request.brokerId;
   block.brokerEpoch = request.brokerEpoch;
   block.nextProducerId = first + kProducerIdBlock;
-  if (!outcome.records.add(block, 0)) {
+  if (!outcome.records.add(block, /*version=*/0)) {
     outcome.response.errorCode = ErrorCode::UnknownServerError;
     return outcome;
   }

@@ -142,7 +142,7 @@ class ChangeQueue::ChangeWork final : public Work {
     // leader, and therefore that its metadata is current. A request whose entries were all denied reports nothing.
     const bool needsProof = !kSkipsLeadershipProof && !std::empty(entriesOf(change_->outcome.response));
     if (needsProof && list.empty() && images.workingEnd() == endBefore && !context_->quorum->isSoleVoter())
-      KLAMM_TRY(list.add(protocol::NoOpRecord(), 0));
+      KLAMM_TRY(list.add(protocol::NoOpRecord(), /*version=*/0));
     const auto& records = list.values();
     if (records.empty()) return false;
     if (!builder_) builder_ = std::make_unique<image::ImageBuilder>(images.working());

@@ -102,7 +102,7 @@ constexpr QuotaKey kQuotaKeys[] = {
     record.key = op.key;
     record.value = op.remove ? 0 : op.value;
     record.remove = op.remove;
-    KLAMM_TRY(records.add(record, 0));
+    KLAMM_TRY(records.add(record, /*version=*/0));
   }
   return records;
 }

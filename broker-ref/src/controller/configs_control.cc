@@ -118,7 +118,7 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
     record.resourceName = resource.name;
     record.name = name;
     record.value = std::move(value);
-    return records.add(record, 0);
+    return records.add(record, /*version=*/0);
   };
   for (const auto& [name, value] : after) {
     const auto old = before.find(name);

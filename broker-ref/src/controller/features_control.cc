@@ -39,12 +39,12 @@ constexpr std::int16_t kReversibleLevel = 31;
   record.name = kMinInSyncReplicas;
   record.value = std::to_string(context.config.number("min.insync.replicas"));
   if (!context.image.configs({image::ConfigResourceType::Broker, ""}).contains(kMinInSyncReplicas))
-    KLAMM_TRY(records.add(record, 0));
+    KLAMM_TRY(records.add(record, /*version=*/0));
   record.value = std::nullopt;
   for (const auto& [resource, values] : context.image.allConfigs()) {
     if (resource.type != image::ConfigResourceType::Broker || resource.name.empty()) continue;
     record.resourceName = resource.name;
-    if (values->contains(kMinInSyncReplicas)) KLAMM_TRY(records.add(record, 0));
+    if (values->contains(kMinInSyncReplicas)) KLAMM_TRY(records.add(record, /*version=*/0));
   }
   return {};
 }
@@ -54,7 +54,7 @@ constexpr std::int16_t kReversibleLevel = 31;
   protocol::FeatureLevelRecord record;
   record.name = name;
   record.featureLevel = level;
-  KLAMM_TRY(records.add(record, 0));
+  KLAMM_TRY(records.add(record, /*version=*/0));
   if (name != image::kElrVersion) return {};
   return level > 0 ? makeMinInSyncClusterWide(context, records) : clearElr(context.image, {}, records);
 }
@@ -120,7 +120,7 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
     KLAMM_TRY_ASSIGN(const protocol::MetadataFrame frame, protocol::parseMetadataFrame(value));
     if (frame.type == protocol::UserScramCredentialRecord::kApiKey) {
       KLAMM_TRY_ASSIGN(const auto user, protocol::decodeMetadata<protocol::UserScramCredentialRecord>(frame));
-      KLAMM_TRY(users.add(user, 0));
+      KLAMM_TRY(users.add(user, /*version=*/0));
       continue;
     }
     if (frame.type != protocol::FeatureLevelRecord::kApiKey) {

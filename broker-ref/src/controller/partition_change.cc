@@ -192,7 +192,7 @@ Status PartitionChange::addRecord(RecordList& records) {
     ++next_.leaderEpoch;
   }
   ++next_.partitionEpoch;
-  return records.add(record, 2);
+  return records.add(record, /*version=*/2);
 }
 
 Status changePartitions(const ControlContext& context, RecordList& records,
@@ -220,7 +220,7 @@ Status clearElr(const image::ClusterImage& image, std::string_view name, RecordL
       record.partitionId = static_cast<std::int32_t>(index);
       record.topicId = topic->id;
       record.eligibleLeaderReplicas.emplace();
-      KLAMM_TRY(records.add(record, 2));
+      KLAMM_TRY(records.add(record, /*version=*/2));
     }
   }
   return {};

@@ -121,7 +121,7 @@ Status QuorumController::activate() {
   KLAMM_TRY(images_.replayUpTo(metadata_.end().offset));
   if (images_.workingEnd() < metadata_.end().offset) {  // an Apache Kafka controller left a transaction open
     RecordList abort;
-    KLAMM_TRY(abort.add(protocol::AbortTransactionRecord(), 0));
+    KLAMM_TRY(abort.add(protocol::AbortTransactionRecord(), /*version=*/0));
     KLAMM_TRY(raft_.append(abort.values()));
     KLAMM_TRY(images_.replayUpTo(metadata_.end().offset));
   }

@@ -56,7 +56,7 @@ using image::PartitionImage;
   const std::set<Uuid> failedIds(failed.begin(), failed.end());
   std::erase_if(record.logDirs, [&](const Uuid& directory) { return failedIds.contains(directory); });
   if (record.logDirs.size() == broker.logDirs.size() || record.logDirs.empty()) return {};
-  KLAMM_TRY(records.add(record, 2));
+  KLAMM_TRY(records.add(record, /*version=*/2));
   const auto isLost = [&](const PartitionImage& partition) {
     const Uuid directory = partition.directoryOf(broker.id);
     return !directory.isZero() && !contains(record.logDirs, directory);
@@ -69,7 +69,7 @@ using image::PartitionImage;
   change.brokerId = broker.id;
   change.brokerEpoch = broker.epoch;
   change.fenced = isFenced ? 1 : -1;
-  return records.add(change, 0);
+  return records.add(change, /*version=*/0);
 }
 
 [[nodiscard]] bool hasSameEndpoint(const protocol::BrokerRegistrationRequest& request,
@@ -154,7 +154,7 @@ RegisterBrokerChange::RegisterBrokerChange(const ControlContext& context, const 
   record.rack = request.rack;
   record.fenced = true;
   record.logDirs = request.logDirs;
-  Status status = outcome.records.add(record, 4);
+  Status status = outcome.records.add(record, /*version=*/4);
   if (status) status = restartReplicas(context, request, outcome.records);
   if (!status) {
     outcome = {};
@@ -176,11 +176,11 @@ BrokerHeartbeatChange::BrokerHeartbeatChange(const ControlContext& context, cons
   const bool leaves = request.wantShutDown || request.wantFence;
   Status status;
   if (leaves && !broker->fenced) {
-    status = addFencing(*broker, true, outcome.records);
+    status = addFencing(*broker, /*isFenced=*/true, outcome.records);
     if (status) status = takeReplicasOffline(context, broker->id, outcome.records);
     response.isFenced = true;
   } else if (!leaves && broker->fenced && response.isCaughtUp) {
-    status = addFencing(*broker, false, outcome.records);
+    status = addFencing(*broker, /*isFenced=*/false, outcome.records);
     if (status) status = bringReplicasOnline(context, broker->id, outcome.records);
     response.isFenced = false;
   } else {
@@ -199,7 +199,7 @@ BrokerFencing::BrokerFencing(const ControlContext& context, const Request& reque
     const image::BrokerImage* broker = context.image.broker(id);
     if (broker == nullptr || broker->fenced || broker->epoch != epoch) continue;
     gone.push_back(id);
-    if (status) status = addFencing(*broker, true, outcome.records);
+    if (status) status = addFencing(*broker, /*isFenced=*/true, outcome.records);
   }
   const auto isAffected = [&](const PartitionImage& partition) {
     return std::any_of(gone.begin(), gone.end(), [&](std::int32_t id) { return contains(partition.replicas, id); });
@@ -219,7 +219,7 @@ RegisterControllerChange::RegisterControllerChange(const ControlContext&, const 
   record.zkMigrationReady = request.zkMigrationReady;
   describeNode(request, record);
   outcome.response.errorMessage = std::nullopt;
-  if (request.controllerId < 0 || !outcome.records.add(record, 0))
+  if (request.controllerId < 0 || !outcome.records.add(record, /*version=*/0))
     outcome.response.errorCode = ErrorCode::InvalidRegistration;
 }
 
@@ -240,7 +240,7 @@ BrokerRemoval::BrokerRemoval(const ControlContext& context, const Request& reque
   record.brokerEpoch = broker->epoch;
   const auto forget = [&](PartitionChange& change) { change.takeOfflineUncleanly(broker->id); };
   Status status = changePartitions(context, outcome.records, hasReplicaOn(broker->id), forget);
-  if (status) status = outcome.records.add(record, 0);
+  if (status) status = outcome.records.add(record, /*version=*/0);
   if (status) return;
   outcome = {};
   outcome.response.errorCode = ErrorCode::UnknownServerError;
@@ -260,7 +260,7 @@ ControllerRemoval::ControllerRemoval(const ControlContext& context, const Reques
     status =
         fail(ErrorCode::ControllerIdNotRegistered, fmt::format("Controller ID {} is not currently registered.", id));
   else
-    status = outcome.records.add(record, 0);
+    status = outcome.records.add(record, /*version=*/0);
   setError(outcome.response, status ? Error() : status.error());
 }
 

@@ -20,7 +20,7 @@ namespace {
   if (image.scramCredential(deletion.mechanism, deletion.name) == nullptr)
     return fail(ErrorCode::ResourceNotFound, "Attempt to delete a user credential that does not exist");
   RecordList records;
-  KLAMM_TRY(records.add(protocol::RemoveUserScramCredentialRecord{deletion.name, deletion.mechanism}, 0));
+  KLAMM_TRY(records.add(protocol::RemoveUserScramCredentialRecord{deletion.name, deletion.mechanism}, /*version=*/0));
   return records;
 }
 
@@ -36,7 +36,7 @@ namespace {
   const auto credential = security::credentialOf(hash, upsertion.saltedPassword.text(),
                                                  std::string(upsertion.salt.text()), upsertion.iterations);
   RecordList records;
-  KLAMM_TRY(records.add(raft::scramRecord(upsertion.name, hash, credential), 0));
+  KLAMM_TRY(records.add(raft::scramRecord(upsertion.name, hash, credential), /*version=*/0));
   return records;
 }
 

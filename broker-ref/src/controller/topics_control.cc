@@ -130,14 +130,14 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& ove
   protocol::TopicRecord created;
   created.name = topic.name;
   created.topicId = id;
-  KLAMM_TRY(records.add(created, 0));
+  KLAMM_TRY(records.add(created, /*version=*/0));
   for (const auto& [name, value] : overrides) {
     protocol::ConfigRecord config;
     config.resourceType = static_cast<std::int8_t>(image::ConfigResourceType::Topic);
     config.resourceName = topic.name;
     config.name = name;
     config.value = value;
-    KLAMM_TRY(records.add(config, 0));
+    KLAMM_TRY(records.add(config, /*version=*/0));
   }
   for (std::size_t p = 0; p < replicas.size(); ++p) {
     KLAMM_TRY(records.add(newPartition(context.image, id, static_cast<std::int32_t>(p), replicas[p], directories),
@@ -220,7 +220,7 @@ using DeleteResult = protocol::DeleteTopicsResponse::DeletableTopicResult;
   KLAMM_TRY(chargeMutations(context, topic->partitions.size()));
   protocol::RemoveTopicRecord removed;
   removed.topicId = topic->id;
-  return records.add(removed, 0);
+  return records.add(removed, /*version=*/0);
 }
 
 }  // namespace

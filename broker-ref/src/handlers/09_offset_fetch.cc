@@ -215,7 +215,7 @@ struct OffsetFetch {
         out.errorCode = ErrorCode::GroupAuthorizationFailed;
         continue;
       }
-      splitter.beginPart(group, false);
+      splitter.beginPart(group, /*continuesTopic=*/false);
       if (!group.topics) continue;
       for (Topic& topic : *group.topics) {
         if (const ErrorCode error = resolve(context, *pending->image, topic); error != ErrorCode::None)

@@ -337,7 +337,7 @@ std::unique_ptr<Disk> makeSystemDisk(bool syncs) { return std::make_unique<Syste
 
 // Never destroyed, because it may be used during static destruction.
 Disk& systemDisk() noexcept {
-  static SystemDisk& disk = *new SystemDisk(true);
+  static SystemDisk& disk = *new SystemDisk(/*syncs=*/true);
   return disk;
 }
 

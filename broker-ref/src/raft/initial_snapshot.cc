@@ -25,11 +25,11 @@ Result<std::string> initialSnapshot(const InitialMetadata& metadata, std::int64_
     protocol::FeatureLevelRecord record;
     record.name = name;
     record.featureLevel = level;
-    KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeMetadata(record, 0));
+    KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeMetadata(record, /*version=*/0));
     snapshot.records.push_back(value);
   }
   for (const protocol::UserScramCredentialRecord& user : metadata.users) {
-    KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeMetadata(user, 0));
+    KLAMM_TRY_ASSIGN(const Buffer value, protocol::encodeMetadata(user, /*version=*/0));
     snapshot.records.push_back(value);
   }
   return encodeSnapshot(snapshot, nowMillis);

@@ -167,7 +167,7 @@ Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
 }
 
 Result<BufferChain> MetadataLog::read(std::int64_t offset, std::size_t maxBytes) {
-  KLAMM_TRY_ASSIGN(log::ReadResult result, log_->read(offset, maxBytes, log_->logEndOffset(), true));
+  KLAMM_TRY_ASSIGN(log::ReadResult result, log_->read(offset, maxBytes, log_->logEndOffset(), /*minOneMessage=*/true));
   return std::move(result.records);
 }
 

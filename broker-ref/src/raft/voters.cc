@@ -45,11 +45,11 @@ Result<bool> VoterSet::replay(const record::RecordBatchView& batch) {
   bool isChanged = false;
   KLAMM_TRY(forEachControl(batch, [&](ControlRecordType type, const Buffer& value) -> Status {
     if (type == ControlRecordType::KRaftVersion) {
-      KLAMM_TRY_ASSIGN(const auto version, protocol::decode<protocol::KRaftVersionRecord>(value, 0));
+      KLAMM_TRY_ASSIGN(const auto version, protocol::decode<protocol::KRaftVersionRecord>(value, /*version=*/0));
       kraftVersion = version.kRaftVersion;
       isChanged = true;
     } else if (type == ControlRecordType::KRaftVoters) {
-      KLAMM_TRY_ASSIGN(const auto stored, protocol::decode<protocol::VotersRecord>(value, 0));
+      KLAMM_TRY_ASSIGN(const auto stored, protocol::decode<protocol::VotersRecord>(value, /*version=*/0));
       voters = votersOf(stored);
       for (const Voter& voter : voters)
         if (voter.id < 0 || find(voter.id) != &voter)

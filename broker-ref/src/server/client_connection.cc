@@ -355,7 +355,7 @@ void ClientConnection::sendPrivateResponse(const Result<BufferChain>& frame) {
 /// KIP-511: tells a newer client which versions it may use.
 void ClientConnection::rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request) {
   const auto frame =
-      protocol::encodeResponse(unsupportedApiVersions(server_->handlers_), 0, request.header.correlationId);
+      protocol::encodeResponse(unsupportedApiVersions(server_->handlers_), /*version=*/0, request.header.correlationId);
   if (!frame) {
     connection.close(frame.error());
     return;

@@ -28,7 +28,7 @@ Result<protocol::EnvelopeRequest> wrapRequest(const RequestContext& client, prot
   protocol::EnvelopeRequest envelope;
   envelope.requestData = withoutSize(frame);
   const protocol::DefaultPrincipalData principal{.type = client.principal.type, .name = client.principal.name};
-  KLAMM_TRY_ASSIGN(envelope.requestPrincipal, protocol::encodeVersioned(principal, 0));
+  KLAMM_TRY_ASSIGN(envelope.requestPrincipal, protocol::encodeVersioned(principal, /*version=*/0));
   envelope.clientHostAddress = Buffer::copyOf(addressBytes(client.remote.host).value_or(std::string(4, '\0')));
   return envelope;
 }

@@ -78,9 +78,9 @@ class TransformLoop {
                   "consumeTransformProduce() needs enable.auto.commit=false and isolation.level=read_committed"});
     }
     if (options.retryBackoff < Millis(0)) throwError({ErrorCode::IllegalArgument, "retryBackoff must not be negative"});
-    throwIfError(backend_.holdForTransactions(true));
+    throwIfError(backend_.holdForTransactions(/*holds=*/true));
   }
-  ~TransformLoop() { static_cast<void>(backend_.holdForTransactions(false)); }
+  ~TransformLoop() { static_cast<void>(backend_.holdForTransactions(/*holds=*/false)); }
   TransformLoop(const TransformLoop&) = delete;
   TransformLoop& operator=(const TransformLoop&) = delete;
 

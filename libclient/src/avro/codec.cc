@@ -31,7 +31,7 @@ AvroType AvroSchema::type() const noexcept { return state_->root->type; }
 
 const std::string& AvroSchema::fullName() const noexcept { return state_->fullName; }
 
-std::string AvroSchema::toString() const { return avro::printSchema(*this, false); }
+std::string AvroSchema::toString() const { return avro::printSchema(*this, /*normalize=*/false); }
 
 std::vector<std::string> AvroSchema::incompatibilities(const AvroSchema& writer) const {
   return avro::ResolutionPlan(writer, *this).incompatibilities();

@@ -23,7 +23,7 @@ std::int64_t loadAs(const void* from, bool isSigned) {
 }
 
 std::int64_t loadInteger(const Shape& shape, const void* from) {
-  if (shape.size == 8) return loadAs<std::int64_t>(from, true);
+  if (shape.size == 8) return loadAs<std::int64_t>(from, /*isSigned=*/true);
   if (shape.size == 4) return loadAs<std::int32_t>(from, shape.isSigned);
   return shape.size == 2 ? loadAs<std::int16_t>(from, shape.isSigned) : loadAs<std::int8_t>(from, shape.isSigned);
 }

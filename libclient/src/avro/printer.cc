@@ -22,7 +22,7 @@ constexpr std::string_view kFieldAttributes[] = {"name", "type", "doc", "default
 
 /// Returns the items. A repeated key keeps its first place and its last value.
 std::vector<const JsonTree*> distinctItems(const JsonTree& json, bool sortKeys) {
-  if (json.type != JsonTree::Type::Object) return json.ordered(false);
+  if (json.type != JsonTree::Type::Object) return json.ordered(/*sortKeys=*/false);
   std::vector<const JsonTree*> items;
   std::map<std::string_view, std::size_t> places;
   for (const JsonTree* item : json.ordered(sortKeys)) {
@@ -113,7 +113,7 @@ class SchemaPrinter {
     } else if (json.type != JsonTree::Type::Number) {
       json.print(out_);
     } else if (json.text.find_first_of(".eE") != kNone) {
-      appendJsonReal(out_, json.number, false);
+      appendJsonReal(out_, json.number, /*isFloat=*/false);
     } else {
       out_ += json.text == "-0" ? "0" : json.text;
     }
@@ -131,7 +131,7 @@ class SchemaPrinter {
       const auto quoted = JsonTree::parse(json->text, 0);
       if (quoted && quoted->type == JsonTree::Type::Number) {
         key("default");
-        appendJsonReal(out_, quoted->number, false);
+        appendJsonReal(out_, quoted->number, /*isFloat=*/false);
         return;
       }
     }

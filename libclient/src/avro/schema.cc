@@ -410,9 +410,9 @@ Result<AvroSchema> parseSchema(std::string_view text, const std::vector<Import>&
   auto state = std::make_shared<detail::AvroSchemaState>();
   SchemaParser parser(*state, validation);
   for (const Import& import : imports)
-    if (const Status status = parser.parse(import, true); !status)
+    if (const Status status = parser.parse(import, /*isImport=*/true); !status)
       return fail(ErrorCode::IllegalArgument, "invalid referenced Avro schema: " + status.error().context());
-  if (const Status status = parser.parse({text, "the schema itself"}, false); !status)
+  if (const Status status = parser.parse({text, "the schema itself"}, /*isImport=*/false); !status)
     return fail(ErrorCode::IllegalArgument, "invalid Avro schema: " + status.error().context());
   if (state->root->names) state->fullName = state->root->label();
   return Access::schema(std::move(state));

@@ -51,7 +51,7 @@ class JsonDecoder : public BinaryInput {
   }
 
   bool openRaw() { return put("{") && text(kRawTag) && put(":"); }
-  bool raw(std::string_view bytes) { return openRaw() && text(bytes, true) && put("}"); }
+  bool raw(std::string_view bytes) { return openRaw() && text(bytes, /*isBytes=*/true) && put("}"); }
   bool string(std::string_view bytes) { return isUtf8(bytes) ? text(bytes) : raw(bytes); }
 
   template <class T>
@@ -87,7 +87,7 @@ class JsonDecoder : public BinaryInput {
       case Kind::Opaque:
         return raw(bytes);
       default:
-        return isString ? string(bytes) : text(bytes, true);
+        return isString ? string(bytes) : text(bytes, /*isBytes=*/true);
     }
   }
 
@@ -128,7 +128,8 @@ class JsonDecoder : public BinaryInput {
   }
 
   bool branch(const Node& parent, const Node& node) {
-    if (node.type == AvroType::Null || (isReadable_ && optionalBranch(parent) != nullptr)) return print(node, true);
+    if (node.type == AvroType::Null || (isReadable_ && optionalBranch(parent) != nullptr))
+      return print(node, /*isBare=*/true);
     return put("{") && text(node.label()) && put(":") && print(node) && put("}");
   }
 

@@ -131,7 +131,7 @@ std::vector<const JsonTree*> JsonTree::ordered(bool sortKeys) const {
 
 const JsonTree* JsonTree::repeatedItem() const {
   if (type != Type::Object) return nullptr;
-  const auto sorted = ordered(true);
+  const auto sorted = ordered(/*sortKeys=*/true);
   const auto found = std::ranges::adjacent_find(sorted, {}, &JsonTree::key);
   return found == sorted.end() ? nullptr : *found;
 }

@@ -29,14 +29,14 @@ void allowReuse(int socket, bool isAllowed) {
 /// the port is taken, perhaps just by the closed connections of an earlier process.
 bool bindExclusively(int socket, const SocketAddress& address) {
   if (::bind(socket, address.get(), address.length) == 0) return true;
-  allowReuse(socket, true);
+  allowReuse(socket, /*isAllowed=*/true);
   if (::bind(socket, address.get(), address.length) != 0) return false;
-  allowReuse(socket, false);
+  allowReuse(socket, /*isAllowed=*/false);
   return true;
 }
 
 bool bindAndListen(int socket, const SocketAddress& address, int backlog) {
-  allowReuse(socket, true);
+  allowReuse(socket, /*isAllowed=*/true);
   return ::bind(socket, address.get(), address.length) == 0 && ::listen(socket, backlog) == 0;
 }
 
@@ -64,7 +64,7 @@ class ReservedPort final : public Listener {
  public:
   explicit ReservedPort(int socket) : socket_(socket), local_(SocketAddress::localOf(socket).toEndpoint()) {}
   ~ReservedPort() override {
-    allowReuse(socket_, true);  // frees the port even if a forked child holds the descriptor
+    allowReuse(socket_, /*isAllowed=*/true);  // frees the port even if a forked child holds the descriptor
     ::close(socket_);
   }
   [[nodiscard]] const Endpoint& local() const override { return local_; }
@@ -88,7 +88,7 @@ bool isReserved(int descriptor) {
 
 Result<std::uint16_t> holdPortForChild() {
   KLAMM_TRY_ASSIGN(const int socket, openSocket(numericAddress("127.0.0.1", 0).front(), std::nullopt));
-  allowReuse(socket, true);
+  allowReuse(socket, /*isAllowed=*/true);
   return SocketAddress::localOf(socket).toEndpoint().port;
 }
 

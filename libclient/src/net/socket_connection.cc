@@ -48,7 +48,7 @@ Result<bool> exchangeWithProxy(ProxyHandshake& handshake, int socket) {
     msghdr message = {};
     message.msg_iov = &slice;
     message.msg_iovlen = 1;
-    count = platform::sendSlices(socket, message, false);
+    count = platform::sendSlices(socket, message, /*more=*/false);
     if (count > 0) handshake.onSent(static_cast<std::size_t>(count));
   } else {
     char byte = 0;

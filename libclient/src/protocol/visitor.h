@@ -214,13 +214,13 @@ class Visitor {
   void visit(const Field& field, std::optional<BufferChain>& value) { records(field, value); }
   template <class T>
   void visit(const Field& field, std::vector<T>& value) {
-    array(field, {&value, &VectorOps<T>::kOps}, false);
+    array(field, {&value, &VectorOps<T>::kOps}, /*nullable=*/false);
   }
   template <class T>
   void visit(const Field& field, std::optional<std::vector<T>>& value) {
     // Use a temporary, because only the visit reveals whether the field is null, absent or a list.
     std::vector<T> list;
-    switch (array(field, {&list, &VectorOps<T>::kOps}, true)) {
+    switch (array(field, {&list, &VectorOps<T>::kOps}, /*nullable=*/true)) {
       case Presence::Absent:
         return;
       case Presence::Null:
@@ -234,13 +234,13 @@ class Visitor {
   template <class S>
     requires requires { S::kOps; }
   void visit(const Field& field, S& value) {
-    structure(field, {&value, &S::kOps}, false);
+    structure(field, {&value, &S::kOps}, /*nullable=*/false);
   }
   template <class S>
     requires requires { S::kOps; }
   void visit(const Field& field, std::optional<S>& value) {
     S inner;
-    switch (structure(field, {&inner, &S::kOps}, true)) {
+    switch (structure(field, {&inner, &S::kOps}, /*nullable=*/true)) {
       case Presence::Absent:
         return;
       case Presence::Null:

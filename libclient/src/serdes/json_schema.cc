@@ -222,7 +222,8 @@ Status JsonSchemaGraph::load(JsonTree schema, const std::vector<SchemaSource::Im
   documents.push_back(std::move(schema));
   KLAMM_TRY(linker.add(documents.back(), ""));
   KLAMM_TRY(linker.link());
-  for (JsonTree& document : documents) linker.disableSiblingsOfRefs(document, isOldDraft(documents.back(), true));
+  for (JsonTree& document : documents)
+    linker.disableSiblingsOfRefs(document, isOldDraft(documents.back(), /*inherited=*/true));
   return {};
 }
 

@@ -40,7 +40,7 @@ std::string_view takeProtoToken(std::string_view& text) {
 ProtoOutline::Path pathIn(const std::string& text, const ExpectedMessage& expected) {
   const auto descriptor = fromBase64(text);
   return descriptor ? expected.findInDescriptor(*descriptor, expected.name)
-                    : ProtoOutline(text).find(expected.name, false);
+                    : ProtoOutline(text).find(expected.name, /*countsImplicit=*/false);
 }
 
 }  // namespace
@@ -120,7 +120,7 @@ Status MessageCheck::takePath(Frame& frame) const {
   KLAMM_TRY(frame.takeMessagePath(&path));
   const std::string found = outline_.nameAt(path);
   // A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
-  if (path == path_ || (found.empty() && path == outline_.find(name_, true))) return {};
+  if (path == path_ || (found.empty() && path == outline_.find(name_, /*countsImplicit=*/true))) return {};
   return fail(
       ErrorCode::SerializationFailed,
       fmt::format("the record holds the message {}, not {}",

@@ -70,7 +70,7 @@ Result<Schema> withImports(const WriterRequest& request, RegistryCall& call) {
 Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, RegistryCall& call) {
   KLAMM_TRY_ASSIGN(const Schema own, withImports(request, call));
   if (chosen.version == 0 || chosen.subject != request.subject) {
-    KLAMM_TRY_ASSIGN(chosen, call.lookUp(request.subject, chosen.schema, false));
+    KLAMM_TRY_ASSIGN(chosen, call.lookUp(request.subject, chosen.schema, /*normalize=*/false));
   }
   const auto found = call.lookUp(request.subject, own, request.settings.normalize);
   if (found) return {};

@@ -131,7 +131,7 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     auto topic = topicsOf(context.role).find(context.topic);
     if (!topic) [[unlikely]] {
       topic = std::make_shared<TopicPlans>(cacheSize());
-      topicsOf(context.role).put(context.topic, topic, true);
+      topicsOf(context.role).put(context.topic, topic, /*mayPin=*/true);
     }
     auto plan = topic->plans.find(asText(frame->idBytes));
     if (!plan) [[unlikely]] {

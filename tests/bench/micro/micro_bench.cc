@@ -164,14 +164,15 @@ protocol::MetadataResponse metadata(std::int32_t partitions) {
 void encodeMetadata(State& state) {
   const auto response = metadata(1000);
   const AllocationReporter allocations(state);
-  for (auto _ : state) benchmark::DoNotOptimize(protocol::encode(response, 13).value());
+  for (auto _ : state) benchmark::DoNotOptimize(protocol::encode(response, /*version=*/13).value());
 }
 BENCHMARK(encodeMetadata)->Name("protocol/encode Metadata of 1000 partitions");
 
 void decodeMetadata(State& state) {
-  const Buffer bytes = protocol::encodeToBuffer(metadata(1000), 13).value();
+  const Buffer bytes = protocol::encodeToBuffer(metadata(1000), /*version=*/13).value();
   const AllocationReporter allocations(state);
-  for (auto _ : state) benchmark::DoNotOptimize(protocol::decode<protocol::MetadataResponse>(bytes, 13).value());
+  for (auto _ : state)
+    benchmark::DoNotOptimize(protocol::decode<protocol::MetadataResponse>(bytes, /*version=*/13).value());
 }
 BENCHMARK(decodeMetadata)->Name("protocol/decode Metadata of 1000 partitions");
 

@@ -27,7 +27,7 @@ TEST_F(Produce, RejectsInvalidRequests) {
   EXPECT_EQ(produce(request).errorCode, ErrorCode::InvalidRequiredAcks);
   request.acks = 1;
   request.topicData[0].topicId = kUnknownId;
-  EXPECT_EQ(produce(request, 13).errorCode, ErrorCode::UnknownTopicId);
+  EXPECT_EQ(produce(request, /*version=*/13).errorCode, ErrorCode::UnknownTopicId);
   EXPECT_EQ(listOffset(listOffsetsRequest(protocol::kLatestTimestamp)).offset, 0);
 }
 

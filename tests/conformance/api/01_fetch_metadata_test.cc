@@ -37,9 +37,9 @@ TEST_F(FetchMetadata, ReturnsTheLogOrThePointOfDivergence) {
 }
 
 TEST_F(FetchMetadata, RejectsOtherEpochsAndClusters) {
-  EXPECT_EQ(fetch(epoch_ - 1, 0, 18).errorCode, ErrorCode::FencedLeaderEpoch);
-  EXPECT_EQ(fetch(epoch_ + 1, 0, 18).errorCode, ErrorCode::UnknownLeaderEpoch);
-  expectRejectsOtherCluster<protocol::FetchRequest>(18);
+  EXPECT_EQ(fetch(epoch_ - 1, 0, /*version=*/18).errorCode, ErrorCode::FencedLeaderEpoch);
+  EXPECT_EQ(fetch(epoch_ + 1, 0, /*version=*/18).errorCode, ErrorCode::UnknownLeaderEpoch);
+  expectRejectsOtherCluster<protocol::FetchRequest>(/*version=*/18);
 }
 
 }  // namespace

@@ -34,10 +34,10 @@ TEST_F(Fetch, RejectsInvalidRequests) {
   request.topics[0].partitions[0].currentLeaderEpoch = 9;
   EXPECT_EQ(fetch(request).errorCode, ErrorCode::UnknownLeaderEpoch);
   request.topics[0].topicId = kUnknownId;
-  EXPECT_EQ(fetch(request, 13).errorCode, ErrorCode::UnknownTopicId);
+  EXPECT_EQ(fetch(request, /*version=*/13).errorCode, ErrorCode::UnknownTopicId);
   request.sessionId = 7;
   request.sessionEpoch = 7;
-  EXPECT_EQ(client_.call(request, 12).errorCode, ErrorCode::FetchSessionIdNotFound);
+  EXPECT_EQ(client_.call(request, /*version=*/12).errorCode, ErrorCode::FetchSessionIdNotFound);
 }
 
 TEST_F(TransactionalFetch, StopsAtTheLastStableOffsetAndListsAbortedTransactionsInEveryVersion) {
@@ -79,10 +79,11 @@ TEST_F(TransactionalFetch, AMarkerSmallerThanMinBytesStillWakesAWaitingFetch) {
   request.minBytes = 300;
   request.maxWaitMs = 60'000;
   RawClient consumer;
-  consumer.send(request, 12);
+  consumer.send(request, /*version=*/12);
   EXPECT_TRUE(consumer.isSilentFor(50));
   completeTransaction(producer_, kCommit);
-  EXPECT_EQ(batchesOf(consumer.receive<protocol::FetchRequest>(12).responses.at(0).partitions.at(0)).size(), 6U);
+  EXPECT_EQ(batchesOf(consumer.receive<protocol::FetchRequest>(/*version=*/12).responses.at(0).partitions.at(0)).size(),
+            6U);
 }
 
 TEST_F(TransactionalFetch, TheOldestTransactionHoldsTheLastStableOffsetButNotBelowTheLogStart) {

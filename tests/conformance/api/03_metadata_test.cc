@@ -26,8 +26,8 @@ TEST_F(Metadata, DescribesATopicInEveryVersion) {
 TEST_F(Metadata, AnEmptyListMeansAllTopicsOnlyInVersion0) {
   protocol::MetadataRequest request;
   request.topics.emplace();
-  EXPECT_FALSE(client_.call(request, 0).topics.empty());
-  EXPECT_TRUE(client_.call(request, 1).topics.empty());
+  EXPECT_FALSE(client_.call(request, /*version=*/0).topics.empty());
+  EXPECT_TRUE(client_.call(request, /*version=*/1).topics.empty());
 }
 
 TEST_F(Metadata, RejectsUnknownAndInvalidTopics) {
@@ -35,7 +35,7 @@ TEST_F(Metadata, RejectsUnknownAndInvalidTopics) {
   EXPECT_EQ(metadataOf("not a topic").errorCode, ErrorCode::InvalidTopicException);
   protocol::MetadataRequest request;
   request.topics.emplace().push_back({kUnknownId, std::nullopt});
-  EXPECT_EQ(client_.call(request, 12).topics.at(0).errorCode, ErrorCode::UnknownTopicId);
+  EXPECT_EQ(client_.call(request, /*version=*/12).topics.at(0).errorCode, ErrorCode::UnknownTopicId);
 }
 
 }  // namespace

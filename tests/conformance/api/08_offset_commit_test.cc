@@ -22,7 +22,7 @@ TEST_F(OffsetCommit, RejectsUnknownMembersAndOtherGenerations) {
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::UnknownMemberId);
   auto request = commitRequest(member, 1);
   request.groupInstanceId = "nobody";
-  EXPECT_EQ(commit(request, 9), ErrorCode::UnknownMemberId);
+  EXPECT_EQ(commit(request, /*version=*/9), ErrorCode::UnknownMemberId);
 }
 
 TEST_F(OffsetCommit, IsRejectedBetweenJoinAndSync) {
@@ -38,8 +38,8 @@ TEST_F(OffsetCommit, RejectsAMemberThatLeft) {
 }
 
 TEST_F(OffsetCommit, RejectsAnUnknownGroupWithAVersionSpecificError) {
-  EXPECT_EQ(commit("member", 1, 8), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(commit("member", 1, 9), ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(commit("member", 1, /*version=*/8), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(commit("member", 1, /*version=*/9), ErrorCode::GroupIdNotFound);
 }
 
 TEST_F(OffsetCommit, ReportsUnknownTopicsAndPartitionsIndividually) {
@@ -49,7 +49,7 @@ TEST_F(OffsetCommit, ReportsUnknownTopicsAndPartitionsIndividually) {
   request.topics.back().partitions[2].partitionIndex = -1;
   request.topics.push_back(request.topics.front());
   request.topics.back().name = "no-such-topic";
-  const auto response = client_.call(request, 9);
+  const auto response = client_.call(request, /*version=*/9);
   ASSERT_EQ(response.topics.size(), 2U);
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
@@ -62,17 +62,17 @@ TEST_F(OffsetCommit, ReportsUnknownTopicsAndPartitionsIndividually) {
 TEST_F(OffsetCommit, ReportsAnUnknownTopicId) {
   auto request = commitRequest("", kNoGeneration);
   request.topics.back().topicId = {.high = 1, .low = 2};
-  EXPECT_EQ(commit(request, 10), ErrorCode::UnknownTopicId);
+  EXPECT_EQ(commit(request, /*version=*/10), ErrorCode::UnknownTopicId);
   request.topics.back().topicId = {};
-  EXPECT_EQ(commit(request, 10), ErrorCode::UnknownTopicId);
+  EXPECT_EQ(commit(request, /*version=*/10), ErrorCode::UnknownTopicId);
 }
 
 TEST_F(OffsetCommit, RejectsMetadataLongerThan4096Characters) {
   auto request = commitRequest("", kNoGeneration);
   request.topics.back().partitions.back().committedMetadata = std::string(4096, 'x');
-  EXPECT_EQ(commit(request, 9), ErrorCode::None);
+  EXPECT_EQ(commit(request, /*version=*/9), ErrorCode::None);
   request.topics.back().partitions.back().committedMetadata = std::string(4097, 'x');
-  EXPECT_EQ(commit(request, 9), ErrorCode::OffsetMetadataTooLarge);
+  EXPECT_EQ(commit(request, /*version=*/9), ErrorCode::OffsetMetadataTooLarge);
 }
 
 }  // namespace

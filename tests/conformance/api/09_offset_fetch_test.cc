@@ -40,7 +40,7 @@ class OffsetFetch : public Groups {
 TEST_F(OffsetFetch, ReportsCommittedOffsetsInEveryVersion) {
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   for (std::int16_t version = 1; version <= 10; ++version) {
-    const auto response = client_.call(request(version, false), version);
+    const auto response = client_.call(request(version, /*all=*/false), version);
     const auto check = [&](const auto& topic) {
       ASSERT_EQ(topic.partitions.size(), 2U) << version;
       EXPECT_EQ(topic.partitions[0].committedOffset, 5);
@@ -59,25 +59,25 @@ TEST_F(OffsetFetch, ReportsCommittedOffsetsInEveryVersion) {
 TEST_F(OffsetFetch, ReportsAllTopicsWhenNoneIsNamed) {
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   for (std::int16_t version = 2; version <= 10; ++version) {
-    const auto response = client_.call(request(version, true), version);
+    const auto response = client_.call(request(version, /*all=*/true), version);
     EXPECT_EQ(version < 8 ? response.topics.size() : response.groups.front().topics.size(), 1U) << version;
   }
 }
 
 TEST_F(OffsetFetch, AGroupThatDoesNotExistIsNotAnError) {
-  const auto response = client_.call(request(9, false), 9);
+  const auto response = client_.call(request(/*version=*/9, /*all=*/false), /*version=*/9);
   EXPECT_EQ(response.groups.front().errorCode, ErrorCode::None);
   EXPECT_EQ(response.groups.front().topics.front().partitions.front().committedOffset, -1);
-  EXPECT_TRUE(client_.call(request(9, true), 9).groups.front().topics.empty());
+  EXPECT_TRUE(client_.call(request(/*version=*/9, /*all=*/true), /*version=*/9).groups.front().topics.empty());
 }
 
 TEST_F(OffsetFetch, ReturnsSeveralGroupsInRequestOrder) {
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
-  auto several = request(9, true);
+  auto several = request(/*version=*/9, /*all=*/true);
   several.groups.push_back(several.groups.front());
   several.groups.back().groupId = uniqueName("none");
   several.groups.push_back(several.groups.front());
-  const auto response = client_.call(several, 9);
+  const auto response = client_.call(several, /*version=*/9);
   ASSERT_EQ(response.groups.size(), 3U);
   EXPECT_EQ(response.groups[0].topics.size(), 1U);
   EXPECT_EQ(response.groups[1].topics.size(), 0U);
@@ -85,9 +85,9 @@ TEST_F(OffsetFetch, ReturnsSeveralGroupsInRequestOrder) {
 }
 
 TEST_F(OffsetFetch, ReportsAnUnknownTopicId) {
-  auto unknown = request(10, false);
+  auto unknown = request(/*version=*/10, /*all=*/false);
   unknown.groups.back().topics->back().topicId = {.high = 1, .low = 2};
-  const auto response = client_.call(unknown, 10);
+  const auto response = client_.call(unknown, /*version=*/10);
   EXPECT_EQ(response.groups.front().errorCode, ErrorCode::None);
   EXPECT_EQ(response.groups.front().topics.front().partitions.front().errorCode, ErrorCode::UnknownTopicId);
   EXPECT_EQ(response.groups.front().topics.front().partitions.front().committedOffset, -1);
@@ -103,11 +103,11 @@ TEST_F(TransactionalOffsetFetch, APendingOffsetIsUnstableEvenAfterItsMemberLeave
   request.generationIdOrMemberEpoch = 1;
   EXPECT_EQ(txnOffsetCommit(request), ErrorCode::None);
   EXPECT_EQ(leave(member), ErrorCode::None);
-  EXPECT_EQ(fetchOffset(false).committedOffset, 5);
-  EXPECT_EQ(fetchOffset(true).errorCode, ErrorCode::UnstableOffsetCommit);
-  EXPECT_EQ(fetchOffset(true).committedOffset, -1);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/false).committedOffset, 5);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).errorCode, ErrorCode::UnstableOffsetCommit);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).committedOffset, -1);
   completeTransaction(producer_, kCommit);
-  EXPECT_EQ(fetchOffset(true).committedOffset, 9);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).committedOffset, 9);
 }
 
 TEST_F(TransactionalOffsetFetch, AllTopicsMeansThoseWithCommittedOffsets) {
@@ -116,7 +116,7 @@ TEST_F(TransactionalOffsetFetch, AllTopicsMeansThoseWithCommittedOffsets) {
   request.requireStable = true;
   request.groups.emplace_back().groupId = group_;
   request.groups[0].topics.reset();
-  EXPECT_EQ(client_.call(request, 9).groups.at(0).topics.size(), 0U);
+  EXPECT_EQ(client_.call(request, /*version=*/9).groups.at(0).topics.size(), 0U);
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   for (std::int16_t version = 8; version <= 10; ++version) {
     SCOPED_TRACE(version);

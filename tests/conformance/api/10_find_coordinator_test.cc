@@ -32,7 +32,7 @@ TEST_F(FindCoordinator, RejectsUnknownKeyTypes) {
   protocol::FindCoordinatorRequest request;
   request.key = "x";
   request.keyType = 7;
-  const auto response = client_.call(request, 3);
+  const auto response = client_.call(request, /*version=*/3);
   EXPECT_EQ(response.errorCode, ErrorCode::InvalidRequest);
   EXPECT_EQ(response.nodeId, -1);
   EXPECT_EQ(response.port, -1);

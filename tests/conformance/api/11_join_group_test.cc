@@ -47,15 +47,15 @@ TEST_F(JoinGroup, RejectsProtocolsThatTheMembersDoNotUse) {
 TEST_F(JoinGroup, ASecondMemberWaitsUntilTheFirstRejoins) {
   const std::string first = joinAndSync();
   RawClient other;
-  other.send(joinRequest({.version = 3}), 3);
-  EXPECT_TRUE(eventually([&] { return describe(6).groupState == "PreparingRebalance"; }));
+  other.send(joinRequest({.version = 3}), /*version=*/3);
+  EXPECT_TRUE(eventually([&] { return describe(/*version=*/6).groupState == "PreparingRebalance"; }));
   EXPECT_TRUE(other.isSilentFor(200));
   EXPECT_EQ(heartbeat(first, 1), ErrorCode::RebalanceInProgress);
   EXPECT_EQ(sync(first, 1).errorCode, ErrorCode::RebalanceInProgress);
   EXPECT_EQ(commit(first, 1), ErrorCode::None);
-  EXPECT_EQ(describe(6).groupState, "PreparingRebalance");
+  EXPECT_EQ(describe(/*version=*/6).groupState, "PreparingRebalance");
   const auto again = join({.memberId = first, .version = 3});
-  const auto second = other.receive<protocol::JoinGroupRequest>(3);
+  const auto second = other.receive<protocol::JoinGroupRequest>(/*version=*/3);
   EXPECT_EQ(again.generationId, 2);
   EXPECT_EQ(second.generationId, 2);
   EXPECT_EQ(second.leader, again.leader);
@@ -66,7 +66,7 @@ TEST_F(JoinGroup, AStaticMemberRejoinsWithANewMemberId) {
   const auto before = join({.instance = "i"});
   ASSERT_EQ(before.errorCode, ErrorCode::None);
   EXPECT_EQ(before.memberId.rfind("i-", 0), 0U);
-  EXPECT_EQ(sync(before.memberId, 1, "A", 5, "i").errorCode, ErrorCode::None);
+  EXPECT_EQ(sync(before.memberId, 1, "A", /*version=*/5, "i").errorCode, ErrorCode::None);
 
   const auto skips = join({.instance = "i"});
   EXPECT_EQ(skips.generationId, 1);
@@ -81,7 +81,7 @@ TEST_F(JoinGroup, AStaticMemberRejoinsWithANewMemberId) {
   const auto cannotSkip = join({.instance = "i", .version = 8});
   EXPECT_EQ(cannotSkip.leader, skips.memberId);
   EXPECT_TRUE(cannotSkip.members.empty());
-  EXPECT_EQ(sync(cannotSkip.memberId, 1, "ignored", 5, "i").assignment.text(), "A");
+  EXPECT_EQ(sync(cannotSkip.memberId, 1, "ignored", /*version=*/5, "i").assignment.text(), "A");
   EXPECT_EQ(leave("", "i"), ErrorCode::None);
 }
 

@@ -21,7 +21,7 @@ TEST_F(Heartbeat, RejectsUnknownMembersAndOtherGenerations) {
   EXPECT_EQ(heartbeat(joined.memberId, 1), ErrorCode::None);
   EXPECT_EQ(heartbeat(joined.memberId, 7), ErrorCode::IllegalGeneration);
   protocol::HeartbeatRequest nameless;
-  EXPECT_EQ(client_.call(nameless, 4).errorCode, ErrorCode::InvalidGroupId);
+  EXPECT_EQ(client_.call(nameless, /*version=*/4).errorCode, ErrorCode::InvalidGroupId);
 }
 
 }  // namespace

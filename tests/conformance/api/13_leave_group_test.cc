@@ -14,8 +14,8 @@ TEST_F(LeaveGroup, ReturnsATopLevelErrorInOldVersions) {
   for (std::int16_t version = 0; version <= 2; ++version)
     EXPECT_EQ(client_.call(request, version).errorCode, ErrorCode::UnknownMemberId);
   request.memberId = joinAndSync();
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::None);
-  EXPECT_EQ(describe(6).groupState, "Empty");
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::None);
+  EXPECT_EQ(describe(/*version=*/6).groupState, "Empty");
 }
 
 TEST_F(LeaveGroup, ReturnsAResultPerMemberInNewVersions) {
@@ -45,7 +45,7 @@ TEST_F(LeaveGroup, ReturnsUnknownMemberIdForAnUnknownGroup) {
   EXPECT_EQ(leave("stranger"), ErrorCode::UnknownMemberId);
   protocol::LeaveGroupRequest nameless;
   nameless.members.emplace_back();
-  const auto response = client_.call(nameless, 5);
+  const auto response = client_.call(nameless, /*version=*/5);
   EXPECT_EQ(response.errorCode, ErrorCode::InvalidGroupId);
   EXPECT_TRUE(response.members.empty());
 }

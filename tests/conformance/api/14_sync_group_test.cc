@@ -25,19 +25,19 @@ TEST_F(SyncGroup, RejectsAWrongMemberGenerationOrProtocol) {
   request.groupId = group_;
   request.memberId = joined.memberId;
   request.generationId = 1;
-  EXPECT_EQ(client_.call(request, 5).errorCode,
+  EXPECT_EQ(client_.call(request, /*version=*/5).errorCode,
             ErrorCode::InconsistentGroupProtocol);  // the request has no protocol type or name
   request.protocolType = "connect";
   request.protocolName = "range";
-  EXPECT_EQ(client_.call(request, 5).errorCode, ErrorCode::InconsistentGroupProtocol);
+  EXPECT_EQ(client_.call(request, /*version=*/5).errorCode, ErrorCode::InconsistentGroupProtocol);
   request.protocolType = "consumer";
   request.protocolName = "other";
-  EXPECT_EQ(client_.call(request, 5).errorCode, ErrorCode::InconsistentGroupProtocol);
+  EXPECT_EQ(client_.call(request, /*version=*/5).errorCode, ErrorCode::InconsistentGroupProtocol);
   request.protocolName = "range";
   request.groupId = uniqueName("none");
-  EXPECT_EQ(client_.call(request, 5).errorCode, ErrorCode::UnknownMemberId);
+  EXPECT_EQ(client_.call(request, /*version=*/5).errorCode, ErrorCode::UnknownMemberId);
   request.groupId = "";
-  EXPECT_EQ(client_.call(request, 5).errorCode, ErrorCode::InvalidGroupId);
+  EXPECT_EQ(client_.call(request, /*version=*/5).errorCode, ErrorCode::InvalidGroupId);
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ class ListGroups : public Groups {
 };
 
 TEST_F(ListGroups, ShowsAGroupInEveryVersion) {
-  EXPECT_FALSE(listed(5));
+  EXPECT_FALSE(listed(/*version=*/5));
   joinAndSync();
   for (std::int16_t version = 0; version <= 5; ++version) {
     const auto group = listed(version);
@@ -34,13 +34,13 @@ TEST_F(ListGroups, ShowsAGroupInEveryVersion) {
 
 TEST_F(ListGroups, FiltersByStateAndTypeIgnoringCase) {
   joinAndSync();
-  EXPECT_TRUE(listed(5, {"stable"}));
-  EXPECT_TRUE(listed(5, {"Empty", "STABLE"}));
-  EXPECT_FALSE(listed(5, {"Empty"}));
-  EXPECT_FALSE(listed(5, {"bogus"}));
-  EXPECT_TRUE(listed(5, {}, {"Classic"}));
-  EXPECT_FALSE(listed(5, {}, {"consumer"}));
-  EXPECT_FALSE(listed(5, {}, {"bogus"}));
+  EXPECT_TRUE(listed(/*version=*/5, {"stable"}));
+  EXPECT_TRUE(listed(/*version=*/5, {"Empty", "STABLE"}));
+  EXPECT_FALSE(listed(/*version=*/5, {"Empty"}));
+  EXPECT_FALSE(listed(/*version=*/5, {"bogus"}));
+  EXPECT_TRUE(listed(/*version=*/5, {}, {"Classic"}));
+  EXPECT_FALSE(listed(/*version=*/5, {}, {"consumer"}));
+  EXPECT_FALSE(listed(/*version=*/5, {}, {"bogus"}));
 }
 
 }  // namespace

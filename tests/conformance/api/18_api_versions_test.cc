@@ -14,7 +14,7 @@ using protocol::ApiVersionsResponse;
 class ApiVersions : public ::testing::Test {
  protected:
   ApiVersions() {
-    const auto cluster = client_.call(protocol::DescribeClusterRequest(), 0);
+    const auto cluster = client_.call(protocol::DescribeClusterRequest(), /*version=*/0);
     clusterId_ = cluster.clusterId;
     nodeId_ = cluster.brokers.front().brokerId;
   }
@@ -25,7 +25,7 @@ class ApiVersions : public ::testing::Test {
     request.clientSoftwareVersion = "1";
     request.clusterId = std::move(clusterId);
     request.nodeId = nodeId;
-    return client_.call(request, 5);
+    return client_.call(request, /*version=*/5);
   }
 
   RawClient client_;

@@ -21,7 +21,7 @@ class CreateTopics : public Topics {
 TEST_F(CreateTopics, ValidatesAndCreatesInEveryVersion) {
   for (std::int16_t version = 2; version <= 7; ++version) {
     SCOPED_TRACE(version);
-    EXPECT_EQ(create({name_, 1, 1}, version, true).errorCode, ErrorCode::None);
+    EXPECT_EQ(create({name_, 1, 1}, version, /*validateOnly=*/true).errorCode, ErrorCode::None);
     const auto created = create({name_, 1, 1}, version);
     EXPECT_EQ(created.errorCode, ErrorCode::None);
     EXPECT_EQ(created.numPartitions, version < 5 ? -1 : 1);

@@ -24,14 +24,14 @@ class DeleteRecords : public ::testing::Test {
     auto& config = resource.configs.emplace_back();
     config.name = "cleanup.policy";
     config.value = policy;
-    EXPECT_EQ(client_.call(request, 1).responses.at(0).errorCode, ErrorCode::None);
+    EXPECT_EQ(client_.call(request, /*version=*/1).responses.at(0).errorCode, ErrorCode::None);
   }
   ErrorCode deleteRecords() {
     protocol::DeleteRecordsRequest request;
     request.timeoutMs = 1000;
     request.topics.emplace_back().name = topic_;
     request.topics[0].partitions.emplace_back().offset = 0;
-    return client_.call(request, 2).topics.at(0).partitions.at(0).errorCode;
+    return client_.call(request, /*version=*/2).topics.at(0).partitions.at(0).errorCode;
   }
   /// Apache Kafka applies a changed setting to its partitions shortly after it responds.
   ErrorCode awaitOutcome(ErrorCode expected) {
@@ -59,7 +59,7 @@ TEST_F(DeleteRecords, OnlyTheLastEntryOfARepeatedPartitionCounts) {
   ASSERT_EQ(awaitOutcome(ErrorCode::None), ErrorCode::None);
   const protocol::DeleteRecordsRequest::DeleteRecordsTopic valid{.name = topic_, .partitions = {{.offset = 0}}};
   const protocol::DeleteRecordsRequest::DeleteRecordsTopic pastTheEnd{.name = topic_, .partitions = {{.offset = 5}}};
-  const auto response = client_.call(protocol::DeleteRecordsRequest{{valid, pastTheEnd}, 1000}, 2);
+  const auto response = client_.call(protocol::DeleteRecordsRequest{{valid, pastTheEnd}, 1000}, /*version=*/2);
   ASSERT_EQ(response.topics.size(), 1U);
   ASSERT_EQ(response.topics[0].partitions.size(), 1U);
   EXPECT_EQ(response.topics[0].partitions[0].errorCode, ErrorCode::OffsetOutOfRange);

@@ -23,7 +23,7 @@ TEST_F(InitProducerId, GivesAnIdempotentProducerANewId) {
   request.transactionalId.reset();
   request.producerId = producer_.id;
   request.producerEpoch = 3;
-  const auto response = client_.call(request, 5);
+  const auto response = client_.call(request, /*version=*/5);
   EXPECT_GT(response.producerId, producer_.id);
   EXPECT_EQ(response.producerEpoch, 0);
 }
@@ -36,8 +36,9 @@ TEST_F(InitProducerId, RejectsInvalidRequests) {
   EXPECT_EQ(initProducerId(producer_.withEpoch(-1)).errorCode, ErrorCode::InvalidRequest);
   EXPECT_EQ(initProducerId({producer_.name, -1, 0}).errorCode, ErrorCode::InvalidRequest);
   for (const int timeout : {-1, 0, 900'001})
-    EXPECT_EQ(initProducerId({producer_.name}, 5, timeout).errorCode, ErrorCode::InvalidTransactionTimeout) << timeout;
-  EXPECT_EQ(initProducerId({producer_.name}, 5, 900'000).errorCode, ErrorCode::None);
+    EXPECT_EQ(initProducerId({producer_.name}, /*version=*/5, timeout).errorCode, ErrorCode::InvalidTransactionTimeout)
+        << timeout;
+  EXPECT_EQ(initProducerId({producer_.name}, /*version=*/5, 900'000).errorCode, ErrorCode::None);
 }
 
 TEST_F(InitProducerId, RecognizesARetriedEpochBump) {

@@ -42,9 +42,10 @@ TEST_F(AddPartitionsToTxn, VerifiesWithoutAdding) {
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
   for (std::int16_t version = 4; version <= 5; ++version) {
     SCOPED_TRACE(version);
-    EXPECT_THAT(addPartitions(producer_, {0, 1}, version, true),
+    EXPECT_THAT(addPartitions(producer_, {0, 1}, version, /*verifyOnly=*/true),
                 ElementsAre(ErrorCode::None, ErrorCode::TransactionAbortable));
-    EXPECT_THAT(addPartitions(producer_.withEpoch(1), {0}, version, true), ElementsAre(ErrorCode::ProducerFenced));
+    EXPECT_THAT(addPartitions(producer_.withEpoch(1), {0}, version, /*verifyOnly=*/true),
+                ElementsAre(ErrorCode::ProducerFenced));
   }
 }
 
@@ -57,7 +58,7 @@ TEST_F(AddPartitionsToTxn, ReturnsAResultPerTransactionInABatch) {
     transaction.topics.emplace_back().name = topic_;
     transaction.topics[0].partitions = {0};
   }
-  const auto response = client_.call(request, 5);
+  const auto response = client_.call(request, /*version=*/5);
   EXPECT_EQ(response.resultsByTransaction.size(), 2U);
   for (const auto& result : response.resultsByTransaction)
     EXPECT_EQ(result.topicResults.at(0).resultsByPartition.at(0).partitionErrorCode,
@@ -73,7 +74,7 @@ TEST_F(AddPartitionsToTxn, ServesEachEntryOfARepeatedTransaction) {
                                     .producerEpoch = producer_.epoch,
                                     .topics = {{.name = topic_, .partitions = {partition}}}});
   }
-  const auto response = client_.call(request, 5);
+  const auto response = client_.call(request, /*version=*/5);
   std::vector<ErrorCode> errors;
   for (const auto& result : response.resultsByTransaction)
     errors.push_back(result.topicResults.at(0).resultsByPartition.at(0).partitionErrorCode);

@@ -127,8 +127,8 @@ TEST_F(EndTxn, AFencedInstanceIsNotMistakenForARetry) {
 TEST_F(EndTxn, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
   const ProducerIdentity v1 = newProducer(1);
   const ProducerIdentity v2 = newProducer(1);
-  EXPECT_EQ(addPartition(v1, 3), ErrorCode::None);
-  EXPECT_EQ(addPartition(v2, 5), ErrorCode::None);
+  EXPECT_EQ(addPartition(v1, /*version=*/3), ErrorCode::None);
+  EXPECT_EQ(addPartition(v2, /*version=*/5), ErrorCode::None);
   awaitState(v1, "CompleteAbort");
   awaitState(v2, "CompleteAbort");
   EXPECT_EQ(batchTypesAndEpochs(), "ABORT@1 ABORT@1");
@@ -142,7 +142,7 @@ TEST_F(EndTxn, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
   EXPECT_EQ(produceTransactional(v2), ErrorCode::InvalidProducerEpoch);
   EXPECT_EQ(endTxn(v2, kCommit).errorCode, ErrorCode::InvalidTxnState);
   EXPECT_EQ(endTxn(v2, kAbort).producerEpoch, 1);
-  EXPECT_EQ(addPartition(v2.withEpoch(1), 5), ErrorCode::None);
+  EXPECT_EQ(addPartition(v2.withEpoch(1), /*version=*/5), ErrorCode::None);
 }
 
 }  // namespace

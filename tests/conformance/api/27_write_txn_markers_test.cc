@@ -42,7 +42,7 @@ TEST_F(WriteTxnMarkers, EndsATransactionInEveryVersion) {
 
 TEST_F(WriteTxnMarkers, HandlesUnknownPartitionsAndEmptyRequests) {
   EXPECT_EQ(mark({.partition = 2}), ErrorCode::UnknownTopicOrPartition);
-  EXPECT_EQ(client_.call(protocol::WriteTxnMarkersRequest(), 1).markers.size(), 0U);
+  EXPECT_EQ(client_.call(protocol::WriteTxnMarkersRequest(), /*version=*/1).markers.size(), 0U);
 }
 
 TEST_F(WriteTxnMarkers, FencesOlderCoordinatorsAndProducers) {

@@ -29,9 +29,9 @@ TEST_F(TxnOffsetCommit, CommitsWithTheTransactionInEveryVersion) {
       EXPECT_EQ(addOffsets(producer_), ErrorCode::None);
     }
     EXPECT_EQ(txnOffsetCommit(request, version), ErrorCode::None);
-    EXPECT_EQ(fetchOffset(false).committedOffset, version - 1);
+    EXPECT_EQ(fetchOffset(/*requireStable=*/false).committedOffset, version - 1);
     completeTransaction(producer_, kCommit, version < 5 ? kEndTxnV1 : kEndTxnV2);
-    const auto fetched = fetchOffset(true);
+    const auto fetched = fetchOffset(/*requireStable=*/true);
     EXPECT_EQ(fetched.committedOffset, version);
     EXPECT_EQ(fetched.committedLeaderEpoch, version < 2 ? -1 : 3);
     EXPECT_EQ(fetched.metadata, "note");
@@ -42,7 +42,7 @@ TEST_F(TxnOffsetCommit, AnAbortDiscardsTheOffset) {
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   EXPECT_EQ(txnOffsetCommit(txnOffsetCommitRequest(producer_, 9)), ErrorCode::None);
   completeTransaction(producer_, kAbort);
-  EXPECT_EQ(fetchOffset(true).committedOffset, 5);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).committedOffset, 5);
 }
 
 TEST_F(TxnOffsetCommit, RejectsAWrongIdentity) {
@@ -69,12 +69,12 @@ TEST_F(TxnOffsetCommit, RejectsInvalidRequests) {
   request.topics[0].partitions[0].partitionIndex = 2;
   EXPECT_EQ(txnOffsetCommit(request), ErrorCode::UnknownTopicOrPartition);
   request.topics[0].topicId = kUnknownId;
-  EXPECT_EQ(txnOffsetCommit(request, 6), ErrorCode::UnknownTopicId);
+  EXPECT_EQ(txnOffsetCommit(request, /*version=*/6), ErrorCode::UnknownTopicId);
 }
 
 TEST_F(TxnOffsetCommit, AMemberCannotCommitToAnUnknownGroup) {
-  EXPECT_EQ(sendAs("member", 1, 5), ErrorCode::IllegalGeneration);
-  EXPECT_EQ(sendAs("member", 1, 6), ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(sendAs("member", 1, /*version=*/5), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(sendAs("member", 1, /*version=*/6), ErrorCode::GroupIdNotFound);
 }
 
 TEST_F(TxnOffsetCommit, ValidatesTheMemberButAcceptsACommitWhileTheRebalanceCompletes) {
@@ -96,26 +96,26 @@ TEST_F(TxnOffsetCommit, TheLaterRecordWinsWhicheverCommitsFirst) {
   EXPECT_EQ(txnOffsetCommit(txnOffsetCommitRequest(producer_, 9)), ErrorCode::None);
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
   completeTransaction(producer_, kCommit);
-  EXPECT_EQ(fetchOffset(true).committedOffset, 5);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).committedOffset, 5);
 
   ProducerIdentity second = newProducer();
   EXPECT_EQ(txnOffsetCommit(txnOffsetCommitRequest(producer_, 30)), ErrorCode::None);
   EXPECT_EQ(txnOffsetCommit(txnOffsetCommitRequest(second, 20)), ErrorCode::None);
   completeTransaction(second, kCommit);
-  EXPECT_EQ(fetchOffset(true).errorCode, ErrorCode::UnstableOffsetCommit);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).errorCode, ErrorCode::UnstableOffsetCommit);
   completeTransaction(producer_, kCommit);
-  EXPECT_EQ(fetchOffset(true).committedOffset, 20);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).committedOffset, 20);
 }
 
 TEST_F(TxnOffsetCommit, DeletingTheGroupDiscardsPendingOffsets) {
   EXPECT_EQ(txnOffsetCommit(txnOffsetCommitRequest(producer_, 9)), ErrorCode::None);
-  EXPECT_EQ(describe(6).groupState, "Empty");
+  EXPECT_EQ(describe(/*version=*/6).groupState, "Empty");
   protocol::DeleteGroupsRequest request;
   request.groupsNames = {group_};
-  EXPECT_EQ(client_.call(request, 2).results.at(0).errorCode, ErrorCode::None);
+  EXPECT_EQ(client_.call(request, /*version=*/2).results.at(0).errorCode, ErrorCode::None);
   completeTransaction(producer_, kCommit);
-  EXPECT_EQ(fetchOffset(true).errorCode, ErrorCode::None);
-  EXPECT_EQ(fetchOffset(true).committedOffset, -1);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).errorCode, ErrorCode::None);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/true).committedOffset, -1);
 }
 
 }  // namespace

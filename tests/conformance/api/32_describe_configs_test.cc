@@ -31,7 +31,7 @@ TEST_F(DescribeConfigs, AGroupThatDoesNotExistHasDefaults) {
   for (const char* key : {"consumer.session.timeout.ms", "share.isolation.level", "streams.assignor.name"})
     request.resources.push_back({kGroupResource, uniqueName("group"), std::vector<std::string>{key, "retention.ms"}});
   std::vector<std::string> found;
-  for (const auto& result : client_.call(request, 4).results) {
+  for (const auto& result : client_.call(request, /*version=*/4).results) {
     ASSERT_EQ(result.configs.size(), 1U);
     EXPECT_EQ(result.configs[0].configSource, 5) << "the source should be DEFAULT_CONFIG";
     EXPECT_FALSE(result.configs[0].readOnly);

@@ -31,7 +31,7 @@ TEST_F(AlterConfigs, ReplacesAllSettingsOfAGroup) {
   for (const std::string key : {"consumer.session.timeout.ms", "share.session.timeout.ms"}) {
     protocol::AlterConfigsRequest request;
     request.resources.push_back({kGroupResource, group, {{key, "50000"}}});
-    EXPECT_EQ(client_.call(request, 2).responses.at(0).errorCode, ErrorCode::None);
+    EXPECT_EQ(client_.call(request, /*version=*/2).responses.at(0).errorCode, ErrorCode::None);
     EXPECT_TRUE(eventually([&] { return overridesOf(group, kGroupResource) == std::vector{key + "=50000"}; }));
   }
 }

@@ -18,7 +18,7 @@ class AlterReplicaLogDirs : public Topics {
 };
 
 TEST_F(AlterReplicaLogDirs, AcceptsOnlyKnownDirectoriesAndReplicas) {
-  const std::string current = client_.call(protocol::DescribeLogDirsRequest(), 4).results.at(0).logDir;
+  const std::string current = client_.call(protocol::DescribeLogDirsRequest(), /*version=*/4).results.at(0).logDir;
   for (std::int16_t version = 1; version <= 2; ++version) {
     SCOPED_TRACE(version);
     EXPECT_EQ(moveTo(current, 0, version), ErrorCode::None);

@@ -28,7 +28,7 @@ TEST_F(CreatePartitions, GrowsATopicInEveryVersion) {
 TEST_F(CreatePartitions, RejectsInvalidRequests) {
   EXPECT_EQ(grow(topic_, 2), ErrorCode::InvalidPartitions);
   EXPECT_EQ(grow(topic_, 4), ErrorCode::InvalidReplicaAssignment);
-  EXPECT_EQ(grow(topic_, 3, 3, 9), ErrorCode::InvalidReplicaAssignment);
+  EXPECT_EQ(grow(topic_, 3, /*version=*/3, 9), ErrorCode::InvalidReplicaAssignment);
   EXPECT_EQ(grow(uniqueName("unknown"), 3), ErrorCode::UnknownTopicOrPartition);
 }
 

@@ -22,7 +22,7 @@ TEST_F(DeleteGroups, DeletesAGroupWithoutMembersAndItsOffsets) {
     EXPECT_EQ(deleteGroup(group_, version), ErrorCode::GroupIdNotFound) << version;
     EXPECT_EQ(commit("", kNoGeneration), ErrorCode::None);
     EXPECT_EQ(deleteGroup(group_, version), ErrorCode::None);
-    EXPECT_EQ(describe(6).errorCode, ErrorCode::GroupIdNotFound);
+    EXPECT_EQ(describe(/*version=*/6).errorCode, ErrorCode::GroupIdNotFound);
   }
 }
 

@@ -23,7 +23,7 @@ class IncrementalAlterConfigs : public Topics {
                   const std::vector<protocol::IncrementalAlterConfigsRequest::AlterableConfig>& changes) {
     protocol::IncrementalAlterConfigsRequest request;
     request.resources.push_back({kGroupResource, group, changes});
-    return client_.call(request, 1).responses.at(0);
+    return client_.call(request, /*version=*/1).responses.at(0);
   }
   bool becomes(const std::vector<std::string>& expected) {
     return eventually([&] { return overridesOf(topic_) == expected; });
@@ -31,7 +31,7 @@ class IncrementalAlterConfigs : public Topics {
 };
 
 TEST_F(IncrementalAlterConfigs, AppliesEachOperation) {
-  EXPECT_EQ(alter({{"retention.ms", Set, "900000"}}, 0), ErrorCode::None);
+  EXPECT_EQ(alter({{"retention.ms", Set, "900000"}}, /*version=*/0), ErrorCode::None);
   EXPECT_EQ(alter({{"cleanup.policy", Append, "compact"}}), ErrorCode::None);
   EXPECT_TRUE(becomes({"cleanup.policy=delete,compact", "retention.ms=900000"}));
   EXPECT_EQ(alter({{"retention.ms", Delete}, {"cleanup.policy", Subtract, "delete"}}), ErrorCode::None);

@@ -15,7 +15,7 @@ class OffsetDelete : public Groups {
     request.topics.back().name = topic;
     request.topics.back().partitions.emplace_back();
     request.topics.back().partitions.back().partitionIndex = partition;
-    return client_.call(request, 0);
+    return client_.call(request, /*version=*/0);
   }
   static ErrorCode outcome(const protocol::OffsetDeleteResponse& response) {
     return response.topics.front().partitions.front().errorCode;
@@ -37,7 +37,7 @@ TEST_F(OffsetDelete, ReadsTheTopicsOfASubscriptionThatLacksTheFieldsOfItsVersion
   bytes[1] = 1;
   protocol::JoinGroupRequest request = joinRequest({});
   request.protocols.front().metadata = Buffer::copyOf(bytes);
-  ASSERT_EQ(client_.call(request, 3).errorCode, ErrorCode::None);
+  ASSERT_EQ(client_.call(request, /*version=*/3).errorCode, ErrorCode::None);
   EXPECT_EQ(outcome(deleteOffset(group_, topic_)), ErrorCode::GroupSubscribedToTopic);
   EXPECT_EQ(outcome(deleteOffset(group_, "__consumer_offsets")), ErrorCode::None);
 }

@@ -15,13 +15,13 @@ TEST_F(DescribeClientQuotas, ListsTheEntitiesThatMatchEveryComponent) {
   const std::string byDefault = "client-id=<default> user=NAME producer_byte_rate=2";
   const std::string named = "client-id=c user=NAME consumer_byte_rate=3";
   EXPECT_TRUE(eventually([&] { return describe({{"user", Exact, name_}}) == Lines{byDefault, named, user}; }));
-  EXPECT_THAT(describe({{"user", Exact, name_}}, true, 0), ElementsAre(user));
+  EXPECT_THAT(describe({{"user", Exact, name_}}, /*strict=*/true, /*version=*/0), ElementsAre(user));
   EXPECT_THAT(describe({{"user", Exact, name_}, {"client-id", Exact, "c"}}), ElementsAre(named));
   EXPECT_THAT(describe({{"user", Exact, name_}, {"client-id", Default, std::nullopt}}), ElementsAre(byDefault));
-  EXPECT_THAT(describe({{"user", Exact, name_}, {"client-id", Specified, std::nullopt}}, true),
+  EXPECT_THAT(describe({{"user", Exact, name_}, {"client-id", Specified, std::nullopt}}, /*strict=*/true),
               ElementsAre(byDefault, named));
   EXPECT_THAT(describe({}), Contains(user));
-  EXPECT_THAT(describe({}, true), IsEmpty());
+  EXPECT_THAT(describe({}, /*strict=*/true), IsEmpty());
 }
 
 TEST_F(DescribeClientQuotas, RejectsInvalidFilters) {
@@ -36,7 +36,7 @@ TEST_F(DescribeClientQuotas, RejectsInvalidFilters) {
       {{{"user", Exact, "a"}, {"ip", Exact, "::1"}}, "Invalid entity filter component combination."},
   };
   for (const auto& [filter, message] : cases) {
-    const auto response = client_.call(protocol::DescribeClientQuotasRequest{filter}, 1);
+    const auto response = client_.call(protocol::DescribeClientQuotasRequest{filter}, /*version=*/1);
     EXPECT_EQ(response.errorCode,
               filter[0].entityType == "x" ? ErrorCode::UnsupportedVersion : ErrorCode::InvalidRequest);
     EXPECT_THAT(response.errorMessage.value_or(""), testing::StartsWith(message));

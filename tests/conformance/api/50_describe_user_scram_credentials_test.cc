@@ -14,7 +14,7 @@ class DescribeUserScramCredentials : public ScramUsers {
 
   /// Returns "ERROR: message" by user.
   std::map<std::string, std::string> describe(std::optional<Names> users) {
-    const auto response = client_.call(Request{std::move(users)}, 0);
+    const auto response = client_.call(Request{std::move(users)}, /*version=*/0);
     EXPECT_EQ(response.errorCode, ErrorCode::None);
     std::map<std::string, std::string> lines;
     for (const auto& result : response.results)

@@ -24,7 +24,7 @@ TEST(DescribeQuorum, ABrokerDescribesOnlyTheMetadataPartitionInEveryVersion) {
 TEST(DescribeQuorum, RejectsEachEntryIfThereAreSeveral) {
   RawClient client;
   const protocol::DescribeQuorumRequest request{.topics = {{"__cluster_metadata", {{0}, {0}}}}};
-  const auto partitions = client.call(request, 2).topics.at(0).partitions;
+  const auto partitions = client.call(request, /*version=*/2).topics.at(0).partitions;
   ASSERT_EQ(partitions.size(), 2U);
   for (const auto& partition : partitions) EXPECT_EQ(partition.errorCode, ErrorCode::UnknownTopicOrPartition);
 }

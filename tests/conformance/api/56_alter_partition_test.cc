@@ -13,7 +13,8 @@ class AlterPartition : public Controller {};
 
 TEST_F(AlterPartition, AcceptsChangesOnlyFromTheLeaderInEveryVersion) {
   const std::string topic = uniqueName("altered");
-  const Uuid id = client_.call(protocol::CreateTopicsRequest{.topics = {{topic, 1, 1}}}, 7).topics.at(0).topicId;
+  const Uuid id =
+      client_.call(protocol::CreateTopicsRequest{.topics = {{topic, 1, 1}}}, /*version=*/7).topics.at(0).topicId;
   const std::int64_t epoch = registerBroker();
   for (std::int16_t version = 2; version <= 3; ++version) {
     SCOPED_TRACE(version);

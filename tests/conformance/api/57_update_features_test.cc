@@ -25,10 +25,10 @@ TEST(UpdateFeatures, OnlyTheLastEntryOfARepeatedFeatureCounts) {
   RawClient client;
   const protocol::UpdateFeaturesRequest::FeatureUpdateKey valid{"transaction.version", 2};
   const protocol::UpdateFeaturesRequest::FeatureUpdateKey invalid{"transaction.version", 99};
-  const auto accepted = client.call(protocol::UpdateFeaturesRequest{.featureUpdates = {invalid, valid}}, 1);
+  const auto accepted = client.call(protocol::UpdateFeaturesRequest{.featureUpdates = {invalid, valid}}, /*version=*/1);
   EXPECT_EQ(accepted.errorCode, ErrorCode::None);
   EXPECT_EQ(accepted.results.size(), 2U);
-  const auto rejected = client.call(protocol::UpdateFeaturesRequest{.featureUpdates = {valid, invalid}}, 1);
+  const auto rejected = client.call(protocol::UpdateFeaturesRequest{.featureUpdates = {valid, invalid}}, /*version=*/1);
   EXPECT_EQ(rejected.errorCode, ErrorCode::InvalidUpdateVersion);
 }
 

@@ -16,7 +16,8 @@ class Envelope : public Controller {
   template <class Request>
   static protocol::EnvelopeRequest wrap(const Request& request, std::int16_t version) {
     return {.requestData = protocol::encodeRequest(request, version, 42, "inner").value().buffer().slice(4),
-            .requestPrincipal = protocol::encodeVersioned(protocol::DefaultPrincipalData{"User", "alice"}, 0).value(),
+            .requestPrincipal =
+                protocol::encodeVersioned(protocol::DefaultPrincipalData{"User", "alice"}, /*version=*/0).value(),
             .clientHostAddress = Buffer::copyOf(std::string_view("\x7f\x01\x01\x01"))};
   }
 
@@ -25,7 +26,7 @@ class Envelope : public Controller {
 
 TEST_F(Envelope, HoldsTheResponseInTheInnerVersionAndWithItsHeader) {
   for (const std::int16_t version : {std::int16_t{1}, std::int16_t{5}}) {
-    const auto envelope = client_.call(wrap(deletion_, version), 0);
+    const auto envelope = client_.call(wrap(deletion_, version), /*version=*/0);
     ASSERT_EQ(envelope.errorCode, ErrorCode::None);
     const auto frame = protocol::parseResponse(envelope.responseData.value(), deletion_.kApiKey, version).value();
     EXPECT_EQ(frame.correlationId, 42);
@@ -35,14 +36,15 @@ TEST_F(Envelope, HoldsTheResponseInTheInnerVersionAndWithItsHeader) {
 }
 
 TEST_F(Envelope, RejectsInvalidContentAndKeepsTheConnection) {
-  EXPECT_EQ(client_.call(wrap(protocol::ApiVersionsRequest(), 0), 0).errorCode, ErrorCode::InvalidRequest);
-  auto request = wrap(deletion_, 5);
+  EXPECT_EQ(client_.call(wrap(protocol::ApiVersionsRequest(), /*version=*/0), /*version=*/0).errorCode,
+            ErrorCode::InvalidRequest);
+  auto request = wrap(deletion_, /*version=*/5);
   request.requestData = request.requestData.slice(0, request.requestData.size() - 3);
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::UnsupportedVersion);
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::UnsupportedVersion);
   request.clientHostAddress = Buffer::copyOf(std::string_view("12345"));
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::InvalidRequest);
   request.requestPrincipal = Buffer::copyOf(std::string_view("?"));
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::PrincipalDeserializationFailure);
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::PrincipalDeserializationFailure);
 }
 
 }  // namespace

@@ -20,9 +20,9 @@ TEST(DescribeCluster, ListsTheBrokerInEveryVersion) {
 
 TEST(DescribeCluster, ABrokerRejectsOtherEndpointTypes) {
   RawClient client;
-  EXPECT_EQ(client.call(protocol::DescribeClusterRequest{.endpointType = 2}, 1).errorCode,
+  EXPECT_EQ(client.call(protocol::DescribeClusterRequest{.endpointType = 2}, /*version=*/1).errorCode,
             ErrorCode::MismatchedEndpointType);
-  EXPECT_EQ(client.call(protocol::DescribeClusterRequest{.endpointType = 9}, 1).errorCode,
+  EXPECT_EQ(client.call(protocol::DescribeClusterRequest{.endpointType = 9}, /*version=*/1).errorCode,
             ErrorCode::UnsupportedEndpointType);
 }
 

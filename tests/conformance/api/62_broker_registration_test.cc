@@ -26,23 +26,23 @@ TEST_F(BrokerRegistration, RejectsOtherClustersAndUnsupportedFeatureLevels) {
   }
   auto request = registration();
   for (auto& feature : request.features) feature.maxSupportedVersion = feature.minSupportedVersion;
-  EXPECT_EQ(client_.call(request, 4).errorCode, ErrorCode::UnsupportedVersion);
+  EXPECT_EQ(client_.call(request, /*version=*/4).errorCode, ErrorCode::UnsupportedVersion);
 }
 
 TEST_F(BrokerRegistration, RejectsReservedAndRepeatedDirectoryIds) {
   auto request = registration();
   request.logDirs.push_back(request.logDirs[0]);
-  EXPECT_EQ(client_.call(request, 4).errorCode, ErrorCode::InvalidRegistration);
+  EXPECT_EQ(client_.call(request, /*version=*/4).errorCode, ErrorCode::InvalidRegistration);
   request.logDirs = {Uuid{0, 2}};
-  EXPECT_EQ(client_.call(request, 4).errorCode, ErrorCode::InvalidRegistration);
+  EXPECT_EQ(client_.call(request, /*version=*/4).errorCode, ErrorCode::InvalidRegistration);
 }
 
 TEST_F(BrokerRegistration, RejectsACopyOfAnotherBrokersDirectory) {
   auto request = registration();
-  ASSERT_EQ(client_.call(request, 4).errorCode, ErrorCode::None);
+  ASSERT_EQ(client_.call(request, /*version=*/4).errorCode, ErrorCode::None);
   ++request.brokerId;
   request.incarnationId = Uuid::random(systemRandom());
-  EXPECT_EQ(client_.call(request, 4).errorCode, ErrorCode::InvalidRegistration);
+  EXPECT_EQ(client_.call(request, /*version=*/4).errorCode, ErrorCode::InvalidRegistration);
 }
 
 }  // namespace

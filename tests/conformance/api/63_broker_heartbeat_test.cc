@@ -25,7 +25,7 @@ TEST_F(BrokerHeartbeat, ABrokerThatLagsStaysFencedInEveryVersion) {
 TEST_F(BrokerHeartbeat, AFencedBrokerMayShutDownImmediately) {
   const protocol::BrokerHeartbeatRequest request{
       .brokerId = kAbsentBroker, .brokerEpoch = registerBroker(), .wantShutDown = true};
-  EXPECT_TRUE(client_.call(request, 2).shouldShutDown);
+  EXPECT_TRUE(client_.call(request, /*version=*/2).shouldShutDown);
 }
 
 }  // namespace

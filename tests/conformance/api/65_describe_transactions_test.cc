@@ -31,7 +31,8 @@ TEST_F(DescribeTransactions, ReturnsAResultPerIdInRequestOrder) {
   protocol::DescribeTransactionsRequest request;
   request.transactionalIds = {uniqueName("unknown"), producer_.name, ""};
   std::vector<ErrorCode> errors;
-  for (const auto& described : client_.call(request, 0).transactionStates) errors.push_back(described.errorCode);
+  for (const auto& described : client_.call(request, /*version=*/0).transactionStates)
+    errors.push_back(described.errorCode);
   EXPECT_THAT(errors, ElementsAre(ErrorCode::TransactionalIdNotFound, ErrorCode::None, ErrorCode::InvalidRequest));
 }
 

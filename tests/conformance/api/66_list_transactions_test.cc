@@ -38,7 +38,7 @@ TEST_F(ListTransactions, FiltersByStateAndReportsUnknownStates) {
   request_.stateFilters = {"empty"};
   EXPECT_EQ(listed(), "");
   request_.stateFilters = {"empty", "Ongoing", "Dead", "PrepareEpochFence"};
-  EXPECT_THAT(client_.call(request_, 0).unknownStateFilters, ElementsAre("empty"));
+  EXPECT_THAT(client_.call(request_, /*version=*/0).unknownStateFilters, ElementsAre("empty"));
   EXPECT_EQ(listed(), "");
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
   EXPECT_EQ(listed(), "Ongoing");
@@ -46,11 +46,11 @@ TEST_F(ListTransactions, FiltersByStateAndReportsUnknownStates) {
 
 TEST_F(ListTransactions, FiltersByDuration) {
   request_.durationFilter = 3'600'000;
-  EXPECT_EQ(listed(1), "Empty") << "a start time of -1 counts as long ago";
+  EXPECT_EQ(listed(/*version=*/1), "Empty") << "a start time of -1 counts as long ago";
   EXPECT_EQ(addPartition(producer_), ErrorCode::None);
-  EXPECT_EQ(listed(1), "");
+  EXPECT_EQ(listed(/*version=*/1), "");
   request_.durationFilter = 0;
-  EXPECT_TRUE(eventually([&] { return listed(1) == "Ongoing"; }));
+  EXPECT_TRUE(eventually([&] { return listed(/*version=*/1) == "Ongoing"; }));
 }
 
 TEST_F(ListTransactions, MatchesThePatternAgainstTheWholeId) {
@@ -61,7 +61,7 @@ TEST_F(ListTransactions, MatchesThePatternAgainstTheWholeId) {
   request_.transactionalIdPattern = "";
   EXPECT_EQ(listed(), "Empty");
   request_.transactionalIdPattern = "(";
-  EXPECT_EQ(client_.call(request_, 2).errorCode, ErrorCode::InvalidRegularExpression);
+  EXPECT_EQ(client_.call(request_, /*version=*/2).errorCode, ErrorCode::InvalidRegularExpression);
 }
 
 }  // namespace

@@ -11,11 +11,11 @@ class AllocateProducerIds : public Controller {};
 
 TEST_F(AllocateProducerIds, GivesDisjointBlocksToTheCurrentBrokerEpoch) {
   protocol::AllocateProducerIdsRequest request{kAbsentBroker, registerBroker()};
-  const auto first = client_.call(request, 0);
+  const auto first = client_.call(request, /*version=*/0);
   EXPECT_EQ(first.producerIdLen, 1000);
-  EXPECT_GE(client_.call(request, 0).producerIdStart, first.producerIdStart + first.producerIdLen);
+  EXPECT_GE(client_.call(request, /*version=*/0).producerIdStart, first.producerIdStart + first.producerIdLen);
   --request.brokerEpoch;
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::StaleBrokerEpoch);
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::StaleBrokerEpoch);
 }
 
 }  // namespace

@@ -41,13 +41,13 @@ TEST_F(ConsumerGroupHeartbeat, ARepeatedTopicCountsOnce) {
 }
 
 TEST_F(ConsumerGroupHeartbeat, Version0CreatesTheMemberId) {
-  const HeartbeatResponse joined = consumerHeartbeat(heartbeatRequest("", kJoinEpoch), 0);
+  const HeartbeatResponse joined = consumerHeartbeat(heartbeatRequest("", kJoinEpoch), /*version=*/0);
   EXPECT_EQ(joined.memberId.value().size(), 22U);
   EXPECT_EQ(joined.memberEpoch, 2);
   EXPECT_EQ(joined.heartbeatIntervalMs, isKafka() ? 5000 : 500);
-  const HeartbeatResponse left = consumerHeartbeat(heartbeatRequest(*joined.memberId, kLeaveEpoch), 0);
+  const HeartbeatResponse left = consumerHeartbeat(heartbeatRequest(*joined.memberId, kLeaveEpoch), /*version=*/0);
   EXPECT_EQ(left, (HeartbeatResponse{.memberId = joined.memberId, .memberEpoch = kLeaveEpoch}));
-  EXPECT_EQ(consumerHeartbeat(heartbeatRequest(*joined.memberId, /*epoch=*/2), 0).errorCode,
+  EXPECT_EQ(consumerHeartbeat(heartbeatRequest(*joined.memberId, /*epoch=*/2), /*version=*/0).errorCode,
             ErrorCode::UnknownMemberId);
 }
 
@@ -69,16 +69,17 @@ TEST_F(ConsumerGroupHeartbeat, HandsOverAPartitionAndFencesOldEpochs) {
   EXPECT_EQ(consumerHeartbeat(heartbeatRequest("a", /*epoch=*/4, /*owned=*/{kept})).errorCode,
             ErrorCode::FencedMemberEpoch);
 
-  EXPECT_EQ(commit(commitRequest("a", 2, kept), 9), ErrorCode::None);
-  EXPECT_EQ(commit(commitRequest("a", 2, 1 - kept), 9), ErrorCode::StaleMemberEpoch);
-  EXPECT_EQ(commit(commitRequest("a", 3, 1 - kept), 9), ErrorCode::None);
-  EXPECT_EQ(commit("a", 3, 8), ErrorCode::UnsupportedVersion);
+  EXPECT_EQ(commit(commitRequest("a", 2, kept), /*version=*/9), ErrorCode::None);
+  EXPECT_EQ(commit(commitRequest("a", 2, 1 - kept), /*version=*/9), ErrorCode::StaleMemberEpoch);
+  EXPECT_EQ(commit(commitRequest("a", 3, 1 - kept), /*version=*/9), ErrorCode::None);
+  EXPECT_EQ(commit("a", 3, /*version=*/8), ErrorCode::UnsupportedVersion);
   EXPECT_EQ(commit("", kNoGeneration), ErrorCode::UnknownMemberId);
   const protocol::OffsetFetchRequest stale{.groups = {{.groupId = group_, .memberId = "a", .memberEpoch = 2}}};
-  EXPECT_EQ(client_.call(stale, 9).groups.at(0).errorCode, ErrorCode::StaleMemberEpoch);
+  EXPECT_EQ(client_.call(stale, /*version=*/9).groups.at(0).errorCode, ErrorCode::StaleMemberEpoch);
   protocol::OffsetFetchRequest unknownTopic = stale;
   unknownTopic.groups.at(0).topics.emplace().push_back({"", Uuid{1, 2}, {0}});
-  EXPECT_TRUE(client_.call(unknownTopic, 10).groups.at(0).topics.empty()) << "the group's error hides the topic's";
+  EXPECT_TRUE(client_.call(unknownTopic, /*version=*/10).groups.at(0).topics.empty())
+      << "the group's error hides the topic's";
 }
 
 TEST_F(ConsumerGroupHeartbeat, AStaticMemberIsReplacedAfterItLeaves) {
@@ -120,9 +121,9 @@ TEST_F(ConsumerGroupHeartbeat, ConvertsAClassicGroupAndBack) {
   const auto joined = join({.memberId = classic});
   EXPECT_EQ(std::pair(joined.generationId, joined.leader), std::pair(2, std::string()));
   EXPECT_NE(sync(classic, 2).assignment.text().find(topic_), std::string::npos);
-  EXPECT_EQ(commit(classic, 3, 8), ErrorCode::IllegalGeneration);
+  EXPECT_EQ(commit(classic, 3, /*version=*/8), ErrorCode::IllegalGeneration);
   consumerHeartbeat(heartbeatRequest("a", kLeaveEpoch));
-  EXPECT_EQ(describe(6).groupState, "PreparingRebalance");
+  EXPECT_EQ(describe(/*version=*/6).groupState, "PreparingRebalance");
   EXPECT_EQ(join({.memberId = classic}).generationId, 3);
 }
 
@@ -133,10 +134,10 @@ TEST_F(ConsumerGroupHeartbeat, AMalformedAssignmentPreventsTheUpgrade) {
 
 TEST_F(ConsumerGroupHeartbeat, AGroupAndItsOffsetsCanBeDeletedOnceItIsEmpty) {
   const auto deleteGroup = [&] {
-    return client_.call(protocol::DeleteGroupsRequest{{group_}}, 2).results.at(0).errorCode;
+    return client_.call(protocol::DeleteGroupsRequest{{group_}}, /*version=*/2).results.at(0).errorCode;
   };
   const auto deleteOffset = [&] {
-    return client_.call(protocol::OffsetDeleteRequest{group_, {{topic_, {{0}}}}}, 0)
+    return client_.call(protocol::OffsetDeleteRequest{group_, {{topic_, {{0}}}}}, /*version=*/0)
         .topics.at(0)
         .partitions.at(0)
         .errorCode;

@@ -9,7 +9,7 @@ class ConsumerGroupDescribe : public ConsumerGroups {
  protected:
   /// Returns "type protocol state" if ListGroups reports the group.
   std::string listed(const protocol::ListGroupsRequest& request) {
-    for (const auto& group : client_.call(request, 5).groups)
+    for (const auto& group : client_.call(request, /*version=*/5).groups)
       if (group.groupId == group_) return group.groupType + " " + group.protocolType + " " + group.groupState;
     return "";
   }
@@ -40,14 +40,14 @@ TEST_F(ConsumerGroupDescribe, ReportsMembersWithBothAssignments) {
 
 TEST_F(ConsumerGroupDescribe, EachTypeOfGroupHasItsOwnApi) {
   EXPECT_EQ(describeConsumerGroup().errorMessage, "Group " + group_ + " not found.");
-  EXPECT_EQ(client_.call(protocol::ConsumerGroupDescribeRequest{{""}}, 1).groups.at(0).errorCode,
+  EXPECT_EQ(client_.call(protocol::ConsumerGroupDescribeRequest{{""}}, /*version=*/1).groups.at(0).errorCode,
             ErrorCode::InvalidGroupId);
   commit("", kNoGeneration);
   EXPECT_EQ(describeConsumerGroup().errorCode, ErrorCode::GroupIdNotFound);
   EXPECT_EQ(describeConsumerGroup().errorMessage, "Group " + group_ + " is not a consumer group.");
   consumerHeartbeat(heartbeatRequest("a", kJoinEpoch));
-  EXPECT_EQ(describe(6).errorMessage, "Group " + group_ + " is not a classic group.");
-  EXPECT_EQ(describe(5).groupState, "Dead");
+  EXPECT_EQ(describe(/*version=*/6).errorMessage, "Group " + group_ + " is not a classic group.");
+  EXPECT_EQ(describe(/*version=*/5).groupState, "Dead");
   EXPECT_EQ(listed({{"stable"}, {"Consumer"}}), "consumer consumer Stable");
   EXPECT_EQ(listed({{}, {"classic"}}), "");
   EXPECT_EQ(listed({{"Reconciling", "Empty"}}), "");

@@ -16,10 +16,11 @@ TEST_F(ControllerRegistration, LastsUntilTheControllerIsUnregistered) {
   request.listeners.push_back({"CONTROLLER", "127.0.0.1", 1});
   for (const auto& feature : node.features)
     request.features.push_back({feature.name, feature.minSupportedVersion, feature.maxSupportedVersion});
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::None);
-  EXPECT_EQ(client_.call(request, 0).errorCode, ErrorCode::None) << "a retry should succeed";
-  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{78}, 0).errorCode, ErrorCode::None);
-  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{78}, 0).errorCode, ErrorCode::ControllerIdNotRegistered);
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::None);
+  EXPECT_EQ(client_.call(request, /*version=*/0).errorCode, ErrorCode::None) << "a retry should succeed";
+  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{78}, /*version=*/0).errorCode, ErrorCode::None);
+  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{78}, /*version=*/0).errorCode,
+            ErrorCode::ControllerIdNotRegistered);
 }
 
 }  // namespace

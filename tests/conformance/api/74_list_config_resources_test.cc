@@ -19,11 +19,11 @@ class ListConfigResources : public Topics {
 };
 
 TEST_F(ListConfigResources, FiltersByType) {
-  EXPECT_THAT(list({}, 0), IsEmpty()) << "version 0 lists only client metrics";
+  EXPECT_THAT(list({}, /*version=*/0), IsEmpty()) << "version 0 lists only client metrics";
   EXPECT_THAT(list({}), Contains(topic_));
   EXPECT_THAT(list({kTopicResource}), Contains(topic_));
   EXPECT_THAT(list({4}), ElementsAre("1"));
-  EXPECT_EQ(client_.call(protocol::ListConfigResourcesRequest{.resourceTypes = {3}}, 1).errorCode,
+  EXPECT_EQ(client_.call(protocol::ListConfigResourcesRequest{.resourceTypes = {3}}, /*version=*/1).errorCode,
             ErrorCode::UnsupportedVersion);
 }
 
@@ -32,11 +32,11 @@ TEST_F(ListConfigResources, ListsAGroupWhileItHasSettings) {
   const auto isListed = [&] { return std::ranges::count(list({kGroupResource}), group) == 1; };
   protocol::AlterConfigsRequest request;
   request.resources.push_back({kGroupResource, group, {{"consumer.session.timeout.ms", "50000"}}});
-  client_.call(request, 2);
+  client_.call(request, /*version=*/2);
   EXPECT_TRUE(eventually(isListed));
   EXPECT_THAT(list({kTopicResource}), ::testing::Not(Contains(group)));
   request.resources[0].configs.clear();
-  client_.call(request, 2);
+  client_.call(request, /*version=*/2);
   EXPECT_TRUE(eventually([&] { return !isListed(); }));
 }
 

@@ -17,7 +17,7 @@ TEST_F(ShareGroupHeartbeat, AssignsPartitionsAndChecksEpochs) {
 TEST_F(ShareGroupHeartbeat, ARepeatedTopicCountsOnce) {
   const protocol::ShareGroupHeartbeatRequest request{
       .groupId = group_, .memberId = "alice", .subscribedTopicNames = std::vector<std::string>(20'001, "t")};
-  EXPECT_EQ(client_.call(request, 1).errorCode, ErrorCode::None);
+  EXPECT_EQ(client_.call(request, /*version=*/1).errorCode, ErrorCode::None);
 }
 
 TEST_F(ShareGroupHeartbeat, KeepsConsumersOutOfTheGroup) {

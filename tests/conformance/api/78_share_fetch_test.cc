@@ -18,10 +18,10 @@ TEST_F(ShareFetch, RejectsAcknowledgementsInEpochZeroAndRenewalsWithLimits) {
   createGroupWithTenRecords();
   ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
   auto request = nextRequest<protocol::ShareFetchRequest>(bob_, {{0, 9, {Accept}}});
-  EXPECT_EQ(bob_.connection.call(request, 2).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(bob_.connection.call(request, /*version=*/2).errorCode, ErrorCode::InvalidRequest);
   request = nextRequest<protocol::ShareFetchRequest>(alice_, {{0, 9, {Renew}}});
   request.isRenewAck = true;
-  EXPECT_EQ(alice_.connection.call(request, 2).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(alice_.connection.call(request, /*version=*/2).errorCode, ErrorCode::InvalidRequest);
 }
 
 TEST_F(ShareFetch, LocksOutlastTheMembershipAndAReopenedSession) {

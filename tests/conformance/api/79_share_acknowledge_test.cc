@@ -38,7 +38,7 @@ TEST_F(ShareAcknowledge, APartitionMayBeNamedSeveralTimes) {
     request.isRenewAck = true;
     for (const auto& batch : entries)
       request.topics[0].partitions.push_back({.partitionIndex = 0, .acknowledgementBatches = {batch}});
-    return alice_.connection.call(request, 2).responses.at(0).partitions.at(0).errorCode;
+    return alice_.connection.call(request, /*version=*/2).responses.at(0).partitions.at(0).errorCode;
   };
   createGroupWithTenRecords();
   ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));

@@ -10,13 +10,13 @@ namespace {
 class UpdateRaftVoter : public Controller {};
 
 TEST_F(UpdateRaftVoter, RejectsOtherEpochsAndClusters) {
-  const auto fenced = client_.call(protocol::UpdateRaftVoterRequest{clusterId_, epoch_ - 1}, 0);
+  const auto fenced = client_.call(protocol::UpdateRaftVoterRequest{clusterId_, epoch_ - 1}, /*version=*/0);
   EXPECT_EQ(fenced.errorCode, ErrorCode::FencedLeaderEpoch);
   EXPECT_EQ(fenced.currentLeader.leaderId, 1);
   EXPECT_EQ(fenced.currentLeader.leaderEpoch, epoch_);
-  EXPECT_EQ(client_.call(protocol::UpdateRaftVoterRequest{clusterId_, epoch_ + 1}, 0).errorCode,
+  EXPECT_EQ(client_.call(protocol::UpdateRaftVoterRequest{clusterId_, epoch_ + 1}, /*version=*/0).errorCode,
             ErrorCode::UnknownLeaderEpoch);
-  expectRejectsOtherCluster<protocol::UpdateRaftVoterRequest>(0);
+  expectRejectsOtherCluster<protocol::UpdateRaftVoterRequest>(/*version=*/0);
 }
 
 }  // namespace

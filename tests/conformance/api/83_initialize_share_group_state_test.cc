@@ -20,7 +20,7 @@ TEST_F(InitializeShareGroupState, AnEntryOfARepeatedPartitionFencesTheFollowingO
                                                                        {{.stateEpoch = 51, .startOffset = 1},
                                                                         {.stateEpoch = 53, .startOffset = 2},
                                                                         {.stateEpoch = 52, .startOffset = 9}}}}};
-  const auto results = client_.call(request, 0).results.at(0).partitions;
+  const auto results = client_.call(request, /*version=*/0).results.at(0).partitions;
   ASSERT_EQ(results.size(), isKafka() ? 1U : 3U);  // see docs/deviations.md
   EXPECT_EQ(results.back().errorCode, ErrorCode::FencedStateEpoch);
   EXPECT_EQ(readState().stateEpoch, 53);

@@ -17,7 +17,7 @@ TEST_F(ReadShareGroupState, TheHighestEpochOfARepeatedPartitionFencesTheOthers) 
   protocol::ReadShareGroupStateRequest request{.groupId = group_};
   for (int i = 0; i < 30; ++i) request.topics.push_back({topicId_, {{.leaderEpoch = i == 20 ? 7 : 1}}});
   std::vector<ErrorCode> errors;
-  const auto response = client_.call(request, 0);
+  const auto response = client_.call(request, /*version=*/0);
   for (const auto& topic : response.results)
     for (const auto& partition : topic.partitions) errors.push_back(partition.errorCode);
   std::vector<ErrorCode> expected(10, ErrorCode::None);

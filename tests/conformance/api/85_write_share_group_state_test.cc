@@ -33,7 +33,7 @@ TEST_F(WriteShareGroupState, StoresEveryEntryOfARepeatedPartitionUnlessItIsFence
          .startOffset = i == 15 ? 5 : 3,
          .stateBatches = {{.firstOffset = offset, .lastOffset = offset, .deliveryState = 2, .deliveryCount = 1}}});
   }
-  const auto results = client_.call(request, 1).results.at(0).partitions;
+  const auto results = client_.call(request, /*version=*/1).results.at(0).partitions;
   using Batch = protocol::ReadShareGroupStateResponse::StateBatch;
   EXPECT_EQ(readState().startOffset, 5);
   EXPECT_THAT(readState().stateBatches,

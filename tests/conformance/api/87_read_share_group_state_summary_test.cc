@@ -13,7 +13,7 @@ TEST_F(ReadShareGroupStateSummary, ReportsProgressAndFencesNobody) {
   using Request = protocol::ReadShareGroupStateSummaryRequest;
   EXPECT_EQ(callForPartition<Request>({.leaderEpoch = 9}).startOffset, 3);
   EXPECT_EQ(writeState({.stateEpoch = 50, .startOffset = 3, .deliveryCompleteCount = 2}), ErrorCode::None);
-  EXPECT_EQ(callForPartition<Request>({}, 1).deliveryCompleteCount, 2);
+  EXPECT_EQ(callForPartition<Request>({}, /*version=*/1).deliveryCompleteCount, 2);
   EXPECT_EQ(callForPartition<Request>({.partition = 1}).startOffset, -1);
 }
 

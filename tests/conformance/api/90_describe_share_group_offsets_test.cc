@@ -19,7 +19,7 @@ TEST_F(DescribeShareGroupOffsets, ListsARepeatedPartitionOnce) {
   createGroupWithTenRecords();
   protocol::DescribeShareGroupOffsetsRequest request{.groups = {{.groupId = group_}}};
   request.groups[0].topics = {{topic_, {0, 0}}, {topic_, {0}}};
-  const auto topics = client_.call(request, 1).groups.at(0).topics;
+  const auto topics = client_.call(request, /*version=*/1).groups.at(0).topics;
   ASSERT_EQ(topics.size(), 1U);
   ASSERT_EQ(topics[0].partitions.size(), 1U);
   EXPECT_EQ(topics[0].partitions[0].lag, 10);

@@ -10,8 +10,9 @@ namespace {
 class UnregisterController : public Controller {};
 
 TEST_F(UnregisterController, RejectsUnknownControllersAndTheActiveOne) {
-  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{9}, 0).errorCode, ErrorCode::ControllerIdNotRegistered);
-  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{1}, 0).errorCode, ErrorCode::InvalidRequest);
+  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{9}, /*version=*/0).errorCode,
+            ErrorCode::ControllerIdNotRegistered);
+  EXPECT_EQ(client_.call(protocol::UnregisterControllerRequest{1}, /*version=*/0).errorCode, ErrorCode::InvalidRequest);
 }
 
 }  // namespace

@@ -55,14 +55,15 @@ Uuid createTopic(RawClient& client, const std::string& name, std::int32_t partit
   request.topics.back().name = name;
   request.topics.back().numPartitions = partitions;
   request.topics.back().replicationFactor = 1;
-  const auto created = client.call(request, 7);
+  const auto created = client.call(request, /*version=*/7);
   EXPECT_EQ(created.topics.front().errorCode, ErrorCode::None);
   const Uuid id = created.topics.front().topicId;
   // A new topic takes a moment to appear in the metadata.
   protocol::MetadataRequest metadata;
   metadata.allowAutoTopicCreation = false;
   metadata.topics.emplace().emplace_back().name = name;
-  EXPECT_TRUE(eventually([&] { return client.call(metadata, 12).topics.at(0).errorCode == ErrorCode::None; }));
+  EXPECT_TRUE(
+      eventually([&] { return client.call(metadata, /*version=*/12).topics.at(0).errorCode == ErrorCode::None; }));
   return id;
 }
 
@@ -71,7 +72,7 @@ void deleteTopic(RawClient& client, const std::string& name) {
   request.timeoutMs = kTimeoutMillis;
   request.topics.emplace_back();
   request.topics.back().name = name;
-  EXPECT_EQ(client.call(request, 6).responses.front().errorCode, ErrorCode::None);
+  EXPECT_EQ(client.call(request, /*version=*/6).responses.front().errorCode, ErrorCode::None);
 }
 
 }  // namespace klamm::conformance

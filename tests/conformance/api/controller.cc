@@ -14,7 +14,7 @@ namespace {
 protocol::DescribeQuorumResponse describeQuorum(RawClient& client) {
   protocol::DescribeQuorumRequest request;
   addMetadataPartition(request.topics);
-  return client.call(request, 2);
+  return client.call(request, /*version=*/2);
 }
 
 }  // namespace
@@ -49,7 +49,7 @@ class Controller::Listener {
 Controller::Controller() : listener_(std::make_unique<Listener>()), client_(listener_->address()) {
   protocol::DescribeClusterRequest request;
   request.endpointType = 2;
-  clusterId_ = client_.call(request, 1).clusterId;
+  clusterId_ = client_.call(request, /*version=*/1).clusterId;
   epoch_ = describeQuorum(client_).topics.at(0).partitions.at(0).leaderEpoch;
 }
 
@@ -65,13 +65,13 @@ protocol::BrokerRegistrationRequest Controller::registration() {
   protocol::ApiVersionsRequest versions;
   versions.clientSoftwareName = "1";
   versions.clientSoftwareVersion = "1";
-  for (const auto& feature : client_.call(versions, 4).supportedFeatures)
+  for (const auto& feature : client_.call(versions, /*version=*/4).supportedFeatures)
     request.features.push_back({feature.name, feature.minVersion, feature.maxVersion});
   return request;
 }
 
 std::int64_t Controller::registerBroker() {
-  const auto response = client_.call(registration(), 4);
+  const auto response = client_.call(registration(), /*version=*/4);
   EXPECT_EQ(response.errorCode, ErrorCode::None);
   return response.brokerEpoch;
 }
@@ -79,7 +79,7 @@ std::int64_t Controller::registerBroker() {
 ErrorCode Controller::unregisterBroker() {
   protocol::UnregisterBrokerRequest request;
   request.brokerId = kAbsentBroker;
-  return client_.call(request, 0).errorCode;
+  return client_.call(request, /*version=*/0).errorCode;
 }
 
 }  // namespace klamm::conformance

@@ -61,11 +61,12 @@ class Groups : public Topics {
     // The coordinator may still be starting.
     protocol::FindCoordinatorRequest find;
     find.coordinatorKeys = {group_};
-    EXPECT_TRUE(eventually([&] { return client_.call(find, 4).coordinators.at(0).errorCode == ErrorCode::None; }));
-    EXPECT_TRUE(eventually([&] { return describe(6).errorCode == ErrorCode::GroupIdNotFound; }));
+    EXPECT_TRUE(
+        eventually([&] { return client_.call(find, /*version=*/4).coordinators.at(0).errorCode == ErrorCode::None; }));
+    EXPECT_TRUE(eventually([&] { return describe(/*version=*/6).errorCode == ErrorCode::GroupIdNotFound; }));
     // Tests also use other groups, so every partition of the coordinator must have loaded.
     const protocol::ListGroupsRequest list{};
-    EXPECT_TRUE(eventually([&] { return client_.call(list, 0).errorCode == ErrorCode::None; }));
+    EXPECT_TRUE(eventually([&] { return client_.call(list, /*version=*/0).errorCode == ErrorCode::None; }));
   }
 
   protocol::JoinGroupRequest joinRequest(const JoinOptions& how) const {
@@ -123,7 +124,7 @@ class Groups : public Topics {
     request.members.emplace_back();
     request.members.back().memberId = member;
     request.members.back().groupInstanceId = std::move(instance);
-    return client_.call(request, 5).members.front().errorCode;
+    return client_.call(request, /*version=*/5).members.front().errorCode;
   }
   protocol::DescribeGroupsResponse::DescribedGroup describe(std::int16_t version,
                                                             std::optional<std::string> group = {}) {

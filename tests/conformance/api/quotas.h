@@ -27,7 +27,8 @@ class Quotas : public Topics {
   ~Quotas() override {
     for (Entry& entry : stored_)
       for (auto& op : entry.ops) op.remove = true;
-    for (const Entry& entry : stored_) (void)client_.call(protocol::AlterClientQuotasRequest{.entries = {entry}}, 1);
+    for (const Entry& entry : stored_)
+      (void)client_.call(protocol::AlterClientQuotasRequest{.entries = {entry}}, /*version=*/1);
   }
 
   /// Returns the error message, or an empty string.

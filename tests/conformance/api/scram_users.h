@@ -25,7 +25,7 @@ class ScramUsers : public ::testing::Test {
   }
   /// Returns "ERROR: message" for each user, sorted by user.
   std::vector<std::string> alter(const Alteration& request) {
-    auto results = client_.call(request, 0).results;
+    auto results = client_.call(request, /*version=*/0).results;
     std::sort(results.begin(), results.end(), [](const auto& a, const auto& b) { return a.user < b.user; });
     std::vector<std::string> lines;
     for (const auto& result : results)
@@ -39,7 +39,7 @@ class ScramUsers : public ::testing::Test {
     std::vector<std::string> found;
     const auto matches = [&] {
       found.clear();
-      const auto response = client_.call(request, 0);
+      const auto response = client_.call(request, /*version=*/0);
       for (const auto& info : response.results.at(0).credentialInfos)
         found.push_back(std::to_string(info.mechanism) + ":" + std::to_string(info.iterations));
       std::sort(found.begin(), found.end());

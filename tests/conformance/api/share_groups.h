@@ -44,7 +44,7 @@ class ShareGroups : public Transactions {
   void configure(const std::string& key, const std::string& value) { configure(kGroupResource, group_, key, value); }
   void configure(std::int8_t type, const std::string& name, const std::string& key, const std::string& value) {
     const protocol::IncrementalAlterConfigsRequest request{.resources = {{type, name, {{key, 0, value}}}}};
-    ASSERT_EQ(client_.call(request, 1).responses.at(0).errorCode, ErrorCode::None);
+    ASSERT_EQ(client_.call(request, /*version=*/1).responses.at(0).errorCode, ErrorCode::None);
     // Apache Kafka describes a setting before it applies it, but applies it before it learns of the next change.
     const std::string later = uniqueName("later");
     createTopic(client_, later, 1);
@@ -62,7 +62,7 @@ class ShareGroups : public Transactions {
                                                              .memberEpoch = epoch,
                                                              .rackId = {},
                                                              .subscribedTopicNames = std::vector{topic_}},
-                        1);
+                        /*version=*/1);
   }
   /// Joins, and waits for an assignment. Returns the member epoch.
   std::int32_t joinShareGroup(const std::string& member) {
@@ -74,7 +74,8 @@ class ShareGroups : public Transactions {
     return response.memberEpoch;
   }
   ErrorCode alterStartOffset(std::int64_t offset) {
-    const auto response = client_.call(protocol::AlterShareGroupOffsetsRequest{group_, {{topic_, {{0, offset}}}}}, 0);
+    const auto response =
+        client_.call(protocol::AlterShareGroupOffsetsRequest{group_, {{topic_, {{0, offset}}}}}, /*version=*/0);
     return response.errorCode != ErrorCode::None ? response.errorCode
                                                  : response.responses.at(0).partitions.at(0).errorCode;
   }
@@ -86,7 +87,7 @@ class ShareGroups : public Transactions {
   auto describeShareOffsets(std::int32_t partition = 0) {
     protocol::DescribeShareGroupOffsetsRequest request{{{group_}}};
     request.groups[0].topics.emplace().push_back({topic_, {partition}});
-    return client_.call(request, 1).groups.at(0).topics.at(0).partitions.at(0);
+    return client_.call(request, /*version=*/1).groups.at(0).topics.at(0).partitions.at(0);
   }
 
   /// Returns the session's next request.
@@ -104,11 +105,11 @@ class ShareGroups : public Transactions {
     request.maxRecords = maxRecords;
     request.batchSize = maxRecords;
     request.shareAcquireMode = mode;
-    session.connection.send(request, 2);
+    session.connection.send(request, /*version=*/2);
   }
   /// Returns the acquired ranges with their delivery counts.
   static std::vector<Delivered> receiveFetch(Session& session) {
-    const auto response = session.connection.receive<protocol::ShareFetchRequest>(2);
+    const auto response = session.connection.receive<protocol::ShareFetchRequest>(/*version=*/2);
     EXPECT_EQ(response.errorCode, ErrorCode::None);
     std::vector<Delivered> ranges;
     for (const auto& topic : response.responses)
@@ -133,7 +134,7 @@ class ShareGroups : public Transactions {
   ErrorCode acknowledge(Session& session, const std::vector<Acknowledgement>& ranges) {
     auto request = nextRequest<protocol::ShareAcknowledgeRequest>(session, ranges);
     request.isRenewAck = ranges.at(0).acknowledgeTypes.at(0) == Renew;
-    const auto response = session.connection.call(request, 2);
+    const auto response = session.connection.call(request, /*version=*/2);
     return response.errorCode != ErrorCode::None ? response.errorCode
                                                  : response.responses.at(0).partitions.at(0).errorCode;
   }

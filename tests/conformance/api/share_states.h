@@ -27,7 +27,7 @@ class ShareStates : public ShareGroups {
     return callForPartition<protocol::ReadShareGroupStateRequest>({0, leaderEpoch});
   }
   ErrorCode writeState(const protocol::WriteShareGroupStateRequest::PartitionData& data) {
-    return callForPartition<protocol::WriteShareGroupStateRequest>(data, 1).errorCode;
+    return callForPartition<protocol::WriteShareGroupStateRequest>(data, /*version=*/1).errorCode;
   }
 };
 

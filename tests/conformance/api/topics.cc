@@ -90,7 +90,7 @@ protocol::MetadataResponse::MetadataResponseTopic Topics::metadataOf(const std::
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = false;
   request.topics.emplace().emplace_back().name = topic;
-  return client_.call(request, 12).topics.at(0);
+  return client_.call(request, /*version=*/12).topics.at(0);
 }
 
 std::vector<std::string> Topics::overridesOf(const std::string& name, std::int8_t type) {
@@ -98,7 +98,7 @@ std::vector<std::string> Topics::overridesOf(const std::string& name, std::int8_
   request.resources.emplace_back().resourceType = type;
   request.resources[0].resourceName = name;
   request.resources[0].configurationKeys.reset();
-  const auto response = client_.call(request, 4);
+  const auto response = client_.call(request, /*version=*/4);
   std::vector<std::string> overrides;
   for (const auto& config : response.results.at(0).configs) {
     if (config.configSource == (type == kGroupResource ? 8 : 1))

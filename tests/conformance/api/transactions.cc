@@ -11,16 +11,16 @@ ProducerIdentity Transactions::newProducer(std::int32_t timeoutMs) {
   protocol::FindCoordinatorRequest find;
   find.keyType = 1;
   find.key = name;
-  EXPECT_TRUE(eventually([&] { return client_.call(find, 3).errorCode == ErrorCode::None; }));
+  EXPECT_TRUE(eventually([&] { return client_.call(find, /*version=*/3).errorCode == ErrorCode::None; }));
   protocol::InitProducerIdResponse response;
   EXPECT_TRUE(eventually([&] {
-    response = initProducerId({name}, 5, timeoutMs);
+    response = initProducerId({name}, /*version=*/5, timeoutMs);
     return !Error(response.errorCode).retriable();
   }));
   EXPECT_EQ(response.errorCode, ErrorCode::None);
   // Tests also use unknown ids, so every partition of the coordinator must have loaded.
-  EXPECT_TRUE(
-      eventually([&] { return client_.call(protocol::ListTransactionsRequest(), 0).errorCode == ErrorCode::None; }));
+  EXPECT_TRUE(eventually(
+      [&] { return client_.call(protocol::ListTransactionsRequest(), /*version=*/0).errorCode == ErrorCode::None; }));
   return {name, response.producerId, response.producerEpoch};
 }
 
@@ -131,13 +131,13 @@ protocol::OffsetFetchResponse::OffsetFetchResponsePartition Transactions::fetchO
   auto& topic = request.topics.emplace().emplace_back();
   topic.name = topic_;
   topic.partitionIndexes = {0};
-  return client_.call(request, 7).topics.at(0).partitions.at(0);
+  return client_.call(request, /*version=*/7).topics.at(0).partitions.at(0);
 }
 
 Transactions::TransactionState Transactions::describeTransaction(const std::string& name) {
   protocol::DescribeTransactionsRequest request;
   request.transactionalIds = {name};
-  return client_.call(request, 0).transactionStates.at(0);
+  return client_.call(request, /*version=*/0).transactionStates.at(0);
 }
 
 void Transactions::awaitState(const ProducerIdentity& producer, const std::string& expected) {
@@ -154,7 +154,7 @@ protocol::DescribeProducersResponse::PartitionResponse Transactions::describePro
   protocol::DescribeProducersRequest request;
   request.topics.emplace_back().name = topic;
   request.topics[0].partitionIndexes = {partition};
-  return client_.call(request, 0).topics.at(0).partitions.at(0);
+  return client_.call(request, /*version=*/0).topics.at(0).partitions.at(0);
 }
 
 std::string Transactions::batchTypesAndEpochs() {

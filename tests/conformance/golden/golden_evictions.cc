@@ -33,7 +33,7 @@ class Sequence {
     protocol::FetchRequest last;
     last.sessionId = known_.at(number).id;
     last.sessionEpoch = -1;
-    (void)sessions_.begin(last, false, now);
+    (void)sessions_.begin(last, /*usesTopicIds=*/false, now);
   }
   /// Returns the numbers of the live sessions. Probing with a wrong epoch does not count as using them.
   [[nodiscard]] std::string alive(TimePoint now) {
@@ -42,7 +42,8 @@ class Sequence {
       protocol::FetchRequest probe;
       probe.sessionId = known_[i].id;
       probe.sessionEpoch = known_[i].epoch + 1;
-      if (sessions_.begin(probe, false, now).error == ErrorCode::InvalidFetchSessionEpoch) numbers.push_back(i);
+      if (sessions_.begin(probe, /*usesTopicIds=*/false, now).error == ErrorCode::InvalidFetchSessionEpoch)
+        numbers.push_back(i);
     }
     return fmt::format("{}", fmt::join(numbers, " "));
   }
@@ -64,7 +65,7 @@ class Sequence {
     if (known.id != 0) request.forgottenTopicsData.emplace_back().topic = "orders";
     for (std::int32_t i = size; known.id != 0 && i < kMax; ++i)
       request.forgottenTopicsData.back().partitions.push_back(i);
-    broker::FetchContext context = sessions_.begin(request, false, now);
+    broker::FetchContext context = sessions_.begin(request, /*usesTopicIds=*/false, now);
     return sessions_.finish(context, now).sessionId;
   }
 

@@ -198,9 +198,9 @@ std::vector<std::string> Completeness::faults() const {
   std::vector<std::string> faults;
   std::set<std::string> ours;
   for (const ApiInfo& api : allApis()) {
-    const std::string facts = fmt::format("versions {}-{}, unstable {}, request headers {}, response headers {}",
-                                          api.versions.first, api.versions.last, api.latestVersionUnstable,
-                                          headerVersions(api, true), headerVersions(api, false));
+    const std::string facts = fmt::format(
+        "versions {}-{}, unstable {}, request headers {}, response headers {}", api.versions.first, api.versions.last,
+        api.latestVersionUnstable, headerVersions(api, /*request=*/true), headerVersions(api, /*request=*/false));
     const auto kafkas = apis_.find(static_cast<int>(api.key));
     if (kafkas == apis_.end())
       faults.push_back(fmt::format("{}: Kafka has no such API", api.name));

@@ -59,7 +59,7 @@ class Bystander {
   void run(std::uint16_t port) {
     Socket socket = Socket::connect(port);
     for (std::int32_t id = 0; (!stop_ || responses_ == 0) && !harmed_; ++id) {
-      const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, id, "bystander").value());
+      const Buffer frame = joined(encodeRequest(MetadataRequest{}, /*version=*/12, id, "bystander").value());
       const bool sent = socket.send(frame);
       const Socket::Received received = socket.receive(kTestTimeout);
       harmed_ = !sent || received.end != Socket::End::Frame || correlationIdOf(received.frame).value_or(-1) != id;
@@ -87,11 +87,13 @@ class HostileClients : public testing::Test {
   /// Returns the APIs that the broker advertises to clients.
   [[nodiscard]] std::vector<const ApiInfo*> servedApis() {
     Socket socket = Socket::connect(broker_.port());
-    EXPECT_TRUE(socket.send(
-        joined(encodeRequest(ApiVersionsRequest{.clientSoftwareName = "t", .clientSoftwareVersion = "1"}, 4, 1, "t")
-                   .value())));
+    EXPECT_TRUE(
+        socket.send(joined(encodeRequest(ApiVersionsRequest{.clientSoftwareName = "t", .clientSoftwareVersion = "1"},
+                                         /*version=*/4, 1, "t")
+                               .value())));
     const Buffer frame = socket.receive(kTestTimeout).frame;
-    const auto body = decode<ApiVersionsResponse>(parseResponse(frame, ApiKey::ApiVersions, 4)->body, 4);
+    const auto body =
+        decode<ApiVersionsResponse>(parseResponse(frame, ApiKey::ApiVersions, /*version=*/4)->body, /*version=*/4);
     std::vector<const ApiInfo*> apis;
     for (const auto& served : body->apiKeys) apis.push_back(findApi(served.apiKey));
     EXPECT_GT(apis.size(), 30U);
@@ -324,21 +326,21 @@ TEST_F(HostileClients, AreClosedForVersionsThatAreNotServed) {
   }
   for (const std::int16_t key : {std::int16_t{-1}, std::int16_t{9999}, std::int16_t{32767}}) {
     const ApiInfo unknown{.key = static_cast<ApiKey>(key)};
-    EXPECT_EQ(sendAlone(requestOf(unknown, 0, {})).end, Socket::End::Closed) << key;
+    EXPECT_EQ(sendAlone(requestOf(unknown, /*version=*/0, {})).end, Socket::End::Closed) << key;
   }
 }
 
 TEST_F(HostileClients, ReceiveTheVersionsWhenTheyAreNewer) {
-  const Socket::Received received = sendAlone(requestOf(apiInfo(ApiKey::ApiVersions), 99, {}));
+  const Socket::Received received = sendAlone(requestOf(apiInfo(ApiKey::ApiVersions), /*version=*/99, {}));
   ASSERT_EQ(received.end, Socket::End::Frame);
-  const auto body = decode<ApiVersionsResponse>(received.frame.slice(4), 0);
+  const auto body = decode<ApiVersionsResponse>(received.frame.slice(4), /*version=*/0);
   ASSERT_TRUE(body);
   EXPECT_EQ(body->errorCode, ErrorCode::UnsupportedVersion);
   EXPECT_FALSE(body->apiKeys.empty());
 }
 
 TEST_F(HostileClients, MayLeaveInTheMiddleOfAFrame) {
-  const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, 1, "t").value());
+  const Buffer frame = joined(encodeRequest(MetadataRequest{}, /*version=*/12, 1, "t").value());
   for (std::size_t cut = 0; cut < frame.size(); ++cut) {
     Socket orderly = Socket::connect(broker_.port());
     orderly.send(frame.slice(0, cut));
@@ -354,7 +356,7 @@ TEST_F(HostileClients, CannotFillTheMemoryWithResponses) {
   request.resources.push_back({.resourceType = 4, .resourceName = "1", .configurationKeys = std::nullopt});
   request.includeSynonyms = true;
   request.includeDocumentation = true;
-  const Buffer frame = joined(encodeRequest(request, 4, 1, "t").value());
+  const Buffer frame = joined(encodeRequest(request, /*version=*/4, 1, "t").value());
   ASSERT_GT(sendAlone(frame).frame.size(), 20'000U);
   std::vector<std::byte> many;
   for (int i = 0; i < 2000; ++i) many.insert(many.end(), frame.view().begin(), frame.view().end());
@@ -377,7 +379,7 @@ class StallingClients : public HostileClients {
 };
 
 TEST_F(StallingClients, AreClosedWhenTheyStopInTheMiddleOfAFrame) {
-  const Buffer frame = joined(encodeRequest(MetadataRequest{}, 12, 1, "t").value());
+  const Buffer frame = joined(encodeRequest(MetadataRequest{}, /*version=*/12, 1, "t").value());
   std::vector<std::pair<std::size_t, Socket>> stalling;
   for (const std::size_t cut : {std::size_t{0}, std::size_t{2}, std::size_t{4}, frame.size() - 1}) {
     Socket& socket = stalling.emplace_back(cut, Socket::connect(broker_.port())).second;

@@ -110,8 +110,10 @@ void decodeLongLists(ElementSize elementSize, std::size_t elements, bool mustPas
             << " times their bytes\n";
 }
 
-TEST(Decoder, BoundsTheMemoryOfListsOfTheSmallestElements) { decodeLongLists(ElementSize::Least, 5000, false); }
-TEST(Decoder, TakesLongListsOfOrdinaryElements) { decodeLongLists(ElementSize::Plain, 1000, true); }
+TEST(Decoder, BoundsTheMemoryOfListsOfTheSmallestElements) {
+  decodeLongLists(ElementSize::Least, 5000, /*mustPass=*/false);
+}
+TEST(Decoder, TakesLongListsOfOrdinaryElements) { decodeLongLists(ElementSize::Plain, 1000, /*mustPass=*/true); }
 
 TEST(Decoder, BoundsTheMemoryOfTaggedFields) {
   std::vector<std::byte> bytes;
@@ -126,7 +128,7 @@ TEST(Decoder, BoundsTheMemoryOfTaggedFields) {
   }
   const Buffer frame = exact(bytes);
   const MemoryWatch watch;
-  const auto request = decode<HeartbeatRequest>(frame, 4);
+  const auto request = decode<HeartbeatRequest>(frame, /*version=*/4);
   ASSERT_FALSE(request);
   EXPECT_NE(request.error().context().find("needs more memory than"), std::string::npos) << request.error().message();
   EXPECT_LE(watch.grown(), memoryAllowed(frame.size()) + kErrorTextBytes);
@@ -135,9 +137,9 @@ TEST(Decoder, BoundsTheMemoryOfTaggedFields) {
 TEST(Decoder, ReplacesDamagedTextAsJavaDoes) {
   HeartbeatRequest request;
   request.groupId = "gr\xFFp \xE2\x82 \xED\xA0\x80 ok";
-  const auto bytes = encodeToBuffer(request, 4);
+  const auto bytes = encodeToBuffer(request, /*version=*/4);
   ASSERT_TRUE(bytes);
-  const auto read = decode<HeartbeatRequest>(*bytes, 4);
+  const auto read = decode<HeartbeatRequest>(*bytes, /*version=*/4);
   ASSERT_TRUE(read) << read.error().message();
   EXPECT_EQ(read->groupId, "gr\xEF\xBF\xBDp \xEF\xBF\xBD \xEF\xBF\xBD ok");
   EXPECT_TRUE(isUtf8(read->groupId));
@@ -146,10 +148,10 @@ TEST(Decoder, ReplacesDamagedTextAsJavaDoes) {
 TEST(Decoder, BoundsTheMemoryOfDamagedTexts) {
   HeartbeatRequest request;
   request.groupId = std::string(32'767, '\xFF');
-  const auto bytes = encodeToBuffer(request, 4);
+  const auto bytes = encodeToBuffer(request, /*version=*/4);
   ASSERT_TRUE(bytes);
   const MemoryWatch watch;
-  const auto read = decode<HeartbeatRequest>(*bytes, 4);
+  const auto read = decode<HeartbeatRequest>(*bytes, /*version=*/4);
   ASSERT_TRUE(read) << read.error().message();
   EXPECT_EQ(read->groupId.size(), 3U * 32'767);
   EXPECT_LE(watch.grown(), memoryAllowed(bytes->size()) + kErrorTextBytes);

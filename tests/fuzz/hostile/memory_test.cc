@@ -130,7 +130,7 @@ class RequestMemory : public testing::Test {
   void sendEveryShape(const std::vector<RequestShape>& shapes) {
     const bool isLongForm = std::getenv("KLAMM_HOSTILE_ALL") != nullptr;
     for (const std::uint16_t port : {node_->address().port, node_->controllerAddress().port}) {
-      for (const auto& served : call(ApiVersionsRequest{}, 0, port).apiKeys) {
+      for (const auto& served : call(ApiVersionsRequest{}, /*version=*/0, port).apiKeys) {
         const ApiInfo& api = *findApi(served.apiKey);
         const Versions versions = api.stableVersions;
         for (std::int16_t version = versions.first; version <= versions.last; ++version) {
@@ -175,14 +175,14 @@ class RequestMemory : public testing::Test {
   void storeNames() {
     subjects_.topic += "t";
     subjects_.topicId =
-        call(CreateTopicsRequest{.topics = {{subjects_.topic, kPartitions, 1}}}, 7).topics.at(0).topicId;
+        call(CreateTopicsRequest{.topics = {{subjects_.topic, kPartitions, 1}}}, /*version=*/7).topics.at(0).topicId;
     for (const std::int8_t type : {std::int8_t{0}, std::int8_t{1}})
-      retry([&] { return call(FindCoordinatorRequest{.key = "k", .keyType = type}, 3).errorCode; });
+      retry([&] { return call(FindCoordinatorRequest{.key = "k", .keyType = type}, /*version=*/3).errorCode; });
     commitOffsets();
     InitProducerIdResponse producer;
     const InitProducerIdRequest init{.transactionalId = kLongName, .transactionTimeoutMs = 600'000};
     retry([&] {
-      producer = call(init, 4);
+      producer = call(init, /*version=*/4);
       return producer.errorCode;
     });
     subjects_.producerId = producer.producerId;
@@ -202,7 +202,7 @@ class RequestMemory : public testing::Test {
                                                .host = "*",
                                                .operation = 3,
                                                .permissionType = 3}}};
-    ASSERT_EQ(call(acl, 3).results.at(0).errorCode, ErrorCode::None);
+    ASSERT_EQ(call(acl, /*version=*/3).results.at(0).errorCode, ErrorCode::None);
   }
 
   /// Repeats a call while its coordinator is starting.
@@ -234,7 +234,7 @@ TEST_F(RequestMemory, IsProportionalForEveryApiThatIsDenied) {
 TEST_F(RequestMemory, IsProportionalWhenStoredOffsetsShareALongGroupId) {
   start();
   storeNames();
-  expectProportional(DeleteGroupsRequest{.groupsNames = {kLongName}}, 2);
+  expectProportional(DeleteGroupsRequest{.groupsNames = {kLongName}}, /*version=*/2);
   commitOffsets();
   const MemoryWatch watch;
   commitOffsetsInTransaction();
@@ -248,7 +248,7 @@ TEST_F(RequestMemory, IsProportionalWhenARestartLoadsPendingOffsets) {
   const MemoryWatch watch;
   node_.reset();
   start();
-  retry([&] { return call(OffsetFetchRequest{.groupId = "another"}, 7).errorCode; });
+  retry([&] { return call(OffsetFetchRequest{.groupId = "another"}, /*version=*/7).errorCode; });
   EXPECT_LE(watch.held(), kPeakFloor) << "the new node should hold no more than the old one";
 }
 
@@ -260,10 +260,10 @@ TEST_F(RequestMemory, IsProportionalWhenCompressedBatchesAreFullOfInvalidRecords
   ProduceRequest produce{.acks = 1, .topicData = {{.name = subjects_.topic}}};
   const Buffer batch = builder.close({.compression = {record::CompressionType::Gzip}}).value();
   produce.topicData[0].partitionData.assign(100, {.records = BufferChain(batch)});
-  const auto results = call(produce, 9).responses.at(0).partitionResponses;
+  const auto results = call(produce, /*version=*/9).responses.at(0).partitionResponses;
   EXPECT_EQ(results.front().recordErrors.size(), 1000U);
   EXPECT_EQ(results.back().recordErrors.size(), 1U);
-  expectProportional(produce, 9);
+  expectProportional(produce, /*version=*/9);
 }
 
 TEST_F(RequestMemory, IsProportionalWhenMembersShareALongGroupId) {
@@ -274,10 +274,10 @@ TEST_F(RequestMemory, IsProportionalWhenMembersShareALongGroupId) {
     ConsumerGroupHeartbeatRequest join{.groupId = kLongName, .memberId = std::to_string(i), .rebalanceTimeoutMs = 1};
     join.subscribedTopicNames.emplace();
     join.topicPartitions.emplace();
-    ASSERT_EQ(call(join, 1).errorCode, ErrorCode::None);
+    ASSERT_EQ(call(join, /*version=*/1).errorCode, ErrorCode::None);
     leave.members.push_back({.memberId = join.memberId});
   }
-  expectProportional(leave, 5);
+  expectProportional(leave, /*version=*/5);
 }
 
 TEST_F(RequestMemory, IsProportionalWhenSharePartitionsHaveALongGroupId) {
@@ -290,27 +290,27 @@ TEST_F(RequestMemory, IsProportionalWhenSharePartitionsHaveALongGroupId) {
     reset.topics[0].partitions.push_back({partition, -1});
     fetch.topics[0].partitions.push_back({partition});
   }
-  expectProportional(reset, 0);
-  expectProportional(fetch, 2);
+  expectProportional(reset, /*version=*/0);
+  expectProportional(fetch, /*version=*/2);
   reset.topics[0].partitions.resize(1);
   const MemoryWatch watch;
   node_.reset();
   start();
-  retry([&] { return call(reset, 0).errorCode; });
+  retry([&] { return call(reset, /*version=*/0).errorCode; });
   EXPECT_LE(watch.held(), kPeakFloor) << "the loaded state should share the group id";
-  expectProportional(DeleteGroupsRequest{.groupsNames = {group}}, 2);
+  expectProportional(DeleteGroupsRequest{.groupsNames = {group}}, /*version=*/2);
 }
 
 TEST_F(RequestMemory, IsProportionalWhenALongSettingIsRequestedRepeatedly) {
   start();
   const std::string key = "metric.reporters";
   const IncrementalAlterConfigsRequest set{.resources = {{kBrokerType, "1", {{key, 0, kLongName}}}}};
-  ASSERT_EQ(call(set, 1).responses.at(0).errorCode, ErrorCode::None);
+  ASSERT_EQ(call(set, /*version=*/1).responses.at(0).errorCode, ErrorCode::None);
   DescribeConfigsRequest describe;
   describe.resources.assign(kElements, {kBrokerType, "1", {{key}}});
-  expectProportional(describe, 4);
+  expectProportional(describe, /*version=*/4);
   describe.resources.push_back({kBrokerType, "1", {{"node.id"}}});
-  const auto merged = call(describe, 4).results;
+  const auto merged = call(describe, /*version=*/4).results;
   ASSERT_EQ(merged.size(), 1U);
   EXPECT_EQ(merged[0].configs.size(), 2U);
 }
@@ -318,11 +318,11 @@ TEST_F(RequestMemory, IsProportionalWhenALongSettingIsRequestedRepeatedly) {
 TEST_F(RequestMemory, AFetchDoesNotCopyAnOverlongNameForEachForgottenPartition) {
   start();
   FetchRequest fetch{.sessionEpoch = 0, .topics = {{.topic = "t", .partitions = {{}}}}};
-  fetch.sessionId = call(fetch, 12).sessionId;
+  fetch.sessionId = call(fetch, /*version=*/12).sessionId;
   fetch.sessionEpoch = 1;
   fetch.forgottenTopicsData = {{.topic = kLongName, .partitions = std::vector<std::int32_t>(40'000)}};
   const std::size_t before = klamm::test::allocationCount();
-  EXPECT_EQ(call(fetch, 12).errorCode, ErrorCode::None);
+  EXPECT_EQ(call(fetch, /*version=*/12).errorCode, ErrorCode::None);
   EXPECT_LT(klamm::test::allocationCount() - before, 40'000U);
 }
 
@@ -330,10 +330,10 @@ TEST_F(RequestMemory, DescribingTooManyGroupsClosesTheConnection) {
   start("User:nobody");
   DescribeConfigsRequest describe;
   for (int i = 0; i < 10'000; ++i) describe.resources.push_back({kGroupType, std::to_string(i), std::nullopt});
-  EXPECT_EQ(call(describe, 4).results.size(), describe.resources.size());
+  EXPECT_EQ(call(describe, /*version=*/4).results.size(), describe.resources.size());
   describe.resources.push_back({kGroupType, "one more", std::nullopt});
   Socket socket = Socket::connect(node_->address().port);
-  socket.send(joined(encodeRequest(describe, 4, 1, "test").value()));
+  socket.send(joined(encodeRequest(describe, /*version=*/4, 1, "test").value()));
   EXPECT_EQ(socket.receive(60s).end, Socket::End::Closed);
 }
 
@@ -344,7 +344,7 @@ TEST_F(RequestMemory, AFetchStillRejectsEachPartitionOfAnOverlongTopicName) {
     start(user);
     FetchRequest fetch{.maxWaitMs = 600'000, .minBytes = 1, .sessionEpoch = 0};
     fetch.topics = {{.topic = kLongName, .partitions = {{.partition = 3}, {.partition = 5}}}};
-    const auto topics = call(fetch, 12).responses;
+    const auto topics = call(fetch, /*version=*/12).responses;
     ASSERT_EQ(topics.size(), 1U);
     EXPECT_EQ(topics[0].topic, kLongName);
     ASSERT_EQ(topics[0].partitions.size(), 2U);

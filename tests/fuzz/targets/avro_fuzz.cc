@@ -99,15 +99,16 @@ void run(BytesView input) {
     demandLimit(printed.error(), "a printed schema is invalid");
     return;
   }
-  demand(avro::printSchema(*printed, true) == avro::printSchema(*writer, true), "printing changes a schema");
+  demand(avro::printSchema(*printed, /*normalize=*/true) == avro::printSchema(*writer, /*normalize=*/true),
+         "printing changes a schema");
   demand(printed->incompatibilities(*writer).empty(), "a schema is incompatible with itself");
 
   auto reader = avro::parseSchema(readerText);
   if (!reader) reader = avro::parseSchema(readerText, {{.text = writerText}}).value_or(*printed);
   const std::string_view json = takeLine(rest);
   for (const avro::JsonStyle style : kStyles)
-    if (Bytes data; avro::fromJson(*writer, json, style, data)) checkData(*writer, *reader, data, true);
-  checkData(*writer, *reader, asBytes(rest), false);
+    if (Bytes data; avro::fromJson(*writer, json, style, data)) checkData(*writer, *reader, data, /*isValid=*/true);
+  checkData(*writer, *reader, asBytes(rest), /*isValid=*/false);
 }
 
 }  // namespace klamm::fuzz

@@ -17,17 +17,17 @@ std::shared_ptr<const formats::ParsedSchema> parseAndPrint(serdes::SchemaSource 
     demandTyped(schema.error());
     return nullptr;
   }
-  for (const std::string& form : {(*schema)->text(false), (*schema)->serialized()}) {
+  for (const std::string& form : {(*schema)->text(/*normalize=*/false), (*schema)->serialized()}) {
     source.text = form;
     const auto again = formats::parseSchema(source);
     demand(again.has_value(), "a printed schema does not parse:", form);
     // A descriptor lists maps and groups last, so it keeps only the identity.
-    const bool isText = form == (*schema)->text(false);
-    demand(isText ? (*again)->text(false) == form : (*again)->identity() == (*schema)->identity(),
+    const bool isText = form == (*schema)->text(/*normalize=*/false);
+    demand(isText ? (*again)->text(/*normalize=*/false) == form : (*again)->identity() == (*schema)->identity(),
            "a printed schema changes:", form);
     demand((*again)->incompatibilities(**schema).empty(), "a schema cannot read its own data:", form);
   }
-  source.text = (*schema)->text(true);
+  source.text = (*schema)->text(/*normalize=*/true);
   demand(formats::parseSchema(source).has_value(), "a normalized schema does not parse:", source.text);
   return *schema;
 }
@@ -68,7 +68,7 @@ void run(BytesView input) {
     if (!valid) demandTyped(valid.error());
   }
   serdes::SchemaSource source{type, next()};
-  if (source.text.find("first") != std::string::npos) source.imports = {{"first", first->text(false)}};
+  if (source.text.find("first") != std::string::npos) source.imports = {{"first", first->text(/*normalize=*/false)}};
   if (const auto second = parseAndPrint(source)) {
     for (const auto& problems : {first->incompatibilities(*second), second->incompatibilities(*first)})
       for (const std::string& problem : problems) demand(problem.find(": ") != std::string::npos, "no path:", problem);

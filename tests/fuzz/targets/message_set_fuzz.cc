@@ -43,8 +43,8 @@ void checkMessages(BytesView rest, bool checkCrcs) {
 }  // namespace
 
 void run(BytesView input) {
-  checkMessages(input, true);
-  checkMessages(input, false);  // the fuzzer would never guess a CRC
+  checkMessages(input, /*checkCrcs=*/true);
+  checkMessages(input, /*checkCrcs=*/false);  // the fuzzer would never guess a CRC
 }
 
 }  // namespace klamm::fuzz

@@ -44,7 +44,7 @@ void checkResponses(std::uint8_t choice, std::string_view lines) {
         {.settings = settings, .subject = "s", .schema = Schema(), .imports = {{"import", Schema()}}});
     if (found) static_cast<void>(SchemaTag::of((*found)->registered, settings.form, {}));
   } else if (choice == 4) {
-    static_cast<void>(call.subjects() && call.remove("s", {}, false) && call.compatibility("s"));
+    static_cast<void>(call.subjects() && call.remove("s", {}, /*permanent=*/false) && call.compatibility("s"));
   } else if (const auto found = client->schemaOf({99}); !found) {
     const ErrorCode code = found.error().code();
     demand(deniedTheId || code == ErrorCode::RegistryUnavailable || code == ErrorCode::RegistryAccessFailed,
@@ -58,7 +58,7 @@ void run(BytesView input) {
   checkFrame(readFrame(std::nullopt, input));
   checkFrame(readFrame(input, {}));
   const ProtoOutline outline(asText(input));
-  static_cast<void>(outline.find(outline.nameAt({0, 0}), true));
+  static_cast<void>(outline.find(outline.nameAt({0, 0}), /*countsImplicit=*/true));
   Input fields(input);
   const std::uint8_t choice = fields.byte() % 8;
   checkResponses(choice, asText(fields.rest()));

@@ -57,7 +57,7 @@ void exercise(PartitionLog& log) {
   fuzz::demand(log.highWatermark() <= log.logEndOffset(), "the high watermark is past the log end offset");
   for (const std::int64_t offset :
        {log.logStartOffset(), (log.logStartOffset() + log.logEndOffset()) / 2, log.logEndOffset()}) {
-    const auto read = log.read(offset, 1U << 16, log.logEndOffset(), true);
+    const auto read = log.read(offset, 1U << 16, log.logEndOffset(), /*minOneMessage=*/true);
     if (!read) fuzz::demandTyped(read.error());
   }
   for (const std::int64_t timestamp : {std::int64_t{0}, kNow, std::int64_t{INT64_MAX}}) {

@@ -197,7 +197,7 @@ TEST_P(PassingRefusal, IsForgottenOnceItEnds) {
   Error last;
   world_.start("application", [&] {
     world_.sleep(100ms);
-    if (row.kind == ClientKind::Consumer) producing(false)();
+    if (row.kind == ClientKind::Consumer) producing(/*isIdempotent=*/false)();
     cluster_.onRequest = [&](const Request& request) {
       if (request.api() == row.api && !begunAt_) refuse();
     };

@@ -60,7 +60,7 @@ void CompactedTopic::finish() {
   expectOnAll("the last stable offset does not advance", [&](broker::Partition& replica) {
     for (const auto& [id, offsets] : history.openTransactions())
       write([id = id](PartitionLog&, std::int64_t now) {
-        return sim::CompactedTopicWriter::endTransaction(id, false, now);
+        return sim::CompactedTopicWriter::endTransaction(id, /*isCommit=*/false, now);
       });
     return replica.log().lastStableOffset() == replica.logEndOffset() && replica.logEndOffset() == history.end();
   });

@@ -38,7 +38,8 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
   }
   /// Revokes the record, and keeps the cleaner busy for long enough to remove all traces of it.
   void revoke() {
-    auto marker = sim::CompactedTopicWriter::endTransaction(kProducer, false, cluster.scheduler.clock().wallMillis());
+    auto marker = sim::CompactedTopicWriter::endTransaction(kProducer, /*isCommit=*/false,
+                                                            cluster.scheduler.clock().wallMillis());
     if (GetParam())
       append(marker);
     else

@@ -14,7 +14,7 @@ TEST_F(Schedule, WithFlushMessagesEveryReplicaSyncsARecordBeforeItIsAcknowledged
     await("the record is acknowledged", [&] { return acknowledged.size() > before; });
     for (const std::int32_t id : {1, 2, 3}) EXPECT_EQ(replica(id).log().recoveryPoint(), slow) << id;
   }
-  for (const std::int32_t id : {1, 2, 3}) cluster.kill(id, true);
+  for (const std::int32_t id : {1, 2, 3}) cluster.kill(id, /*losesPower=*/true);
   for (const std::int32_t id : {1, 2, 3}) cluster.start(id);
   awaitStable();
   for (const std::int32_t id : {1, 2, 3}) EXPECT_EQ(logOf(id).size(), 2U) << id;
@@ -42,7 +42,7 @@ TEST_F(Schedule, ALeaderLowersARecoveryPointThatATruncationLeftTooHighBeforeItWr
 /// The second log directories of brokers 1 and 2 hold the topic.
 class FailedDirectory : public Schedule {
  protected:
-  FailedDirectory() : Schedule(true) {
+  FailedDirectory() : Schedule(/*hasSecondDirectory=*/true) {
     controller().controller.createTopics({{{"first", 1, 3}}}, [](const auto&) {});
     createTopic({1, 2});
   }
@@ -51,7 +51,7 @@ class FailedDirectory : public Schedule {
 TEST_F(FailedDirectory, ABrokerStopsOnlyIfItCannotReportItInTime) {
   cluster.network.hold([](const auto& message) { return message.from == 1 && message.api == ApiKey::BrokerHeartbeat; });
   for (const std::int32_t id : {2, 1}) {
-    cluster.failDirectory(id, false);
+    cluster.failDirectory(id, /*isReplaced=*/false);
     produce(1, "fails");
   }
   cluster.pass(29s);

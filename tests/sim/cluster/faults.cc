@@ -108,11 +108,11 @@ bool Faults::hasRecovered() {
 // --- single faults ---------------------------------------------------------------------------------------------------
 
 void Faults::crash(std::int32_t id, bool losesPower) {
-  if (losesPower && mayFail(id, true)) {
-    cluster_.kill(id, true);
+  if (losesPower && mayFail(id, /*losesData=*/true)) {
+    cluster_.kill(id, /*losesPower=*/true);
     return;
   }
-  if (mayFail(id, false)) cluster_.kill(id);
+  if (mayFail(id, /*losesData=*/false)) cluster_.kill(id);
 }
 
 void Faults::crashAny() {
@@ -123,7 +123,8 @@ void Faults::crashAny() {
 
 void Faults::stopAny() {
   const std::int32_t id = anyNode();
-  if (cluster_.serves(id) || mayFail(id, false)) cluster_.stop(id);  // stopping during startup may not count as clean
+  if (cluster_.serves(id) || mayFail(id, /*losesData=*/false))
+    cluster_.stop(id);  // stopping during startup may not count as clean
 }
 
 void Faults::freezeAny() {
@@ -136,7 +137,7 @@ void Faults::slowDisk() { cluster_.slowDisk(anyNode(), 2s); }
 
 void Faults::failDirectory() {
   const std::int32_t id = anyNode();
-  if (cluster_.serves(id) && mayFail(id, true)) cluster_.failDirectory(id, cluster_.onceIn(2));
+  if (cluster_.serves(id) && mayFail(id, /*losesData=*/true)) cluster_.failDirectory(id, cluster_.onceIn(2));
 }
 
 void Faults::cutLink() {
@@ -210,7 +211,7 @@ void Faults::makeProposalStale() {
   cluster_.trace.logEvent("AlterPartition requests are held");
   cluster_.network.hold(isProposal);
   const std::int32_t joining = cluster_.anyOf(followers);
-  crash(joining, false);
+  crash(joining, /*losesPower=*/false);
   cluster_.start(joining);
   const auto proposes = [&] {
     broker::Partition* replica = cluster_.replica(leader, partition);
@@ -222,7 +223,7 @@ void Faults::makeProposalStale() {
   cluster_.trace.logEvent("node {} gets no records", victim);
   cluster_.network.hold(
       [victim](const Message& message) { return isProposal(message) || bringsRecordsTo(victim, message); });
-  crash(victim, true);
+  crash(victim, /*losesPower=*/true);
   cluster_.start(victim);
   (void)cluster_.await([&] { return cluster_.serves(victim); }, 1s);
   cluster_.trace.logEvent("AlterPartition requests pass");
@@ -337,7 +338,7 @@ void Faults::depose(std::int32_t leader) {
 
 bool Faults::takeDown(std::int32_t id) {
   if (cluster_.node(id) == nullptr) return true;
-  if (cluster_.onceIn(2) && mayFail(id, false))
+  if (cluster_.onceIn(2) && mayFail(id, /*losesData=*/false))
     cluster_.kill(id);
   else if (cluster_.serves(id))
     cluster_.stop(id);
@@ -355,7 +356,7 @@ std::int32_t Faults::brokerToCopy() {
 /// If another fault gets the original fenced, the copy takes over with an old log. That counts as a loss of data.
 void Faults::startCopy() {
   const std::int32_t id = brokerToCopy();
-  if (id == 0 || !mayFail(id, true)) return;
+  if (id == 0 || !mayFail(id, /*losesData=*/true)) return;
   cluster_.copyToTwin(id);
   pause(300);
   cluster_.start(cluster_.twin());
@@ -366,7 +367,7 @@ void Faults::startCopy() {
 
 void Faults::replaceFrozen() {
   const std::int32_t id = brokerToCopy();
-  if (id == 0 || !mayFail(id, false)) return;
+  if (id == 0 || !mayFail(id, /*losesData=*/false)) return;
   const Millis time(1000 + cluster_.below(1000));
   thawsAt_ = std::max(thawsAt_, cluster_.scheduler.now() + time);
   cluster_.freeze(id, time);
@@ -391,7 +392,7 @@ void Faults::swapAddresses() {
 
 void Faults::changeDirectories() {
   const std::int32_t id = anyBroker();
-  if (!takeDown(id) || !mayFail(id, true)) return;
+  if (!takeDown(id) || !mayFail(id, /*losesData=*/true)) return;
   cluster_.toggleDirectory(id, cluster_.onceIn(2));
   cluster_.start(id);
 }
@@ -404,7 +405,7 @@ std::vector<std::int32_t> Faults::shuffledNodes() {
 
 void Faults::stopInOrder() {
   for (const std::int32_t id : shuffledNodes()) {
-    if (cluster_.serves(id) || mayFail(id, false)) cluster_.stop(id);
+    if (cluster_.serves(id) || mayFail(id, /*losesData=*/false)) cluster_.stop(id);
     if (!cluster_.onceIn(4)) (void)cluster_.await([&] { return cluster_.node(id) == nullptr; }, 1100ms);
     if (cluster_.onceIn(4)) break;
   }

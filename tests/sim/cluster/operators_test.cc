@@ -101,7 +101,7 @@ TEST_F(Operator, ReplicationContinuesAfterTwoBrokersSwapTheirAddresses) {
   await("broker 3 is back", [&] { return cluster.serves(3); });
   cluster.start(2);
   awaitStable();
-  EXPECT_EQ(elect(false), ErrorCode::None);
+  EXPECT_EQ(elect(/*isUnclean=*/false), ErrorCode::None);
   awaitLeader(2);
   produce(2, "after");
   EXPECT_TRUE(cluster.await([&] { return !acknowledged.empty(); }, 1s));
@@ -154,7 +154,7 @@ TEST_F(OperatorOfCombinedNodes, TheLastNodeLeadsAfterEveryOrderOfCleanStops) {
     stop(order[2]);
     for (const std::int32_t id : order) cluster.start(id);
     EXPECT_TRUE(cluster.await([&] { return invariants.isStable(); }, 5s)) << "no session should have to expire";
-    (void)elect(false);
+    (void)elect(/*isUnclean=*/false);
     awaitStable();
   } while (std::next_permutation(order.begin(), order.end()));
 }
@@ -176,7 +176,7 @@ class OperatorOfTwoDirectories : public Operator {
   void abandonACopy() {
     createInSecondDirectory({1, 2});
     ASSERT_TRUE(cluster.disk(2).rename("/more/orders-0", "/backup"));
-    cluster.toggleDirectory(2, false);
+    cluster.toggleDirectory(2, /*keepsPartitions=*/false);
     cluster.start(2);
     awaitStable();
     produce(1, "not in the backup");
@@ -188,7 +188,7 @@ class OperatorOfTwoDirectories : public Operator {
 TEST_F(OperatorOfTwoDirectories, AnEligibleReplicaInARemovedDirectoryIsCopiedAgain) {
   createInSecondDirectory({1, 2});
   ASSERT_EQ(state().eligibleLeaderReplicas, Ids{2});
-  cluster.toggleDirectory(2, false);
+  cluster.toggleDirectory(2, /*keepsPartitions=*/false);
   cluster.start(2);
   awaitStable();
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
@@ -196,11 +196,11 @@ TEST_F(OperatorOfTwoDirectories, AnEligibleReplicaInARemovedDirectoryIsCopiedAga
 
 TEST_F(OperatorOfTwoDirectories, APartitionStaysOfflineIfItsOnlyCopyIsRemoved) {
   createInSecondDirectory({2});
-  cluster.toggleDirectory(2, false);
+  cluster.toggleDirectory(2, /*keepsPartitions=*/false);
   cluster.start(2);
   cluster.pass(5s);
   EXPECT_EQ(state().leader, -1);
-  EXPECT_EQ(elect(true), ErrorCode::EligibleLeadersNotAvailable);
+  EXPECT_EQ(elect(/*isUnclean=*/true), ErrorCode::EligibleLeadersNotAvailable);
   EXPECT_FALSE(cluster.disk(2).exists("/data/orders-0").value());
 }
 
@@ -208,7 +208,7 @@ TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForALostPartition) {
   abandonACopy();
   // Then the new copy is taken away, and the old one turns up.
   ASSERT_TRUE(cluster.disk(2).rename("/data/orders-0", "/elsewhere"));
-  cluster.toggleDirectory(2, false);
+  cluster.toggleDirectory(2, /*keepsPartitions=*/false);
   cluster.start(2);
   cluster.kill(2);
   ASSERT_TRUE(cluster.disk(2).rename("/backup", "/more/orders-0"));
@@ -228,7 +228,7 @@ TEST_F(OperatorOfTwoDirectories, AnAbandonedCopyDoesNotPassForAMovedPartition) {
   abandonACopy();
   // Then the first directory is replaced, and the old copy turns up.
   ASSERT_TRUE(cluster.disk(2).removeAll("/data"));
-  cluster.toggleDirectory(2, false);
+  cluster.toggleDirectory(2, /*keepsPartitions=*/false);
   ASSERT_TRUE(cluster.disk(2).createDirectory("/data"));
   cluster.start(2);
   cluster.kill(2);
@@ -284,7 +284,7 @@ TEST_P(OperatorWithoutACopy, GivesUpTheRecordsWithAnEmptyPartitionDirectory) {
   createTopic({2});
   stop(2);
   ASSERT_TRUE(cluster.disk(2).removeAll("/more/orders-0"));
-  if (GetParam()) cluster.toggleDirectory(2, false);
+  if (GetParam()) cluster.toggleDirectory(2, /*keepsPartitions=*/false);
   cluster.start(2);
   cluster.pass(2s);
   ASSERT_EQ(state().leader, -1);
@@ -303,17 +303,17 @@ TEST_F(OperatorOfTwoDirectories, APartitionThatIsMovedOffAFailedDiskIsRecovered)
   cluster.start(2);
   awaitLeader(2);
   produce(2, "in a new epoch");
-  cluster.failDirectory(2, false);
+  cluster.failDirectory(2, /*isReplaced=*/false);
   produce(2, "fails");
   stop(2);  // marks only the first directory clean
-  cluster.toggleDirectory(2, true);
+  cluster.toggleDirectory(2, /*keepsPartitions=*/true);
   cluster.start(2);
   awaitStable();
 }
 
 TEST_F(OperatorOfTwoDirectories, AMovedPartitionIsFoundAndReportedEvenIfTheControllerFails) {
   createInSecondDirectory({2});
-  cluster.toggleDirectory(2, true);
+  cluster.toggleDirectory(2, /*keepsPartitions=*/true);
   cluster.network.hold([](const auto& message) { return message.api == ApiKey::AssignReplicasToDirs; });
   cluster.start(2);
   cluster.pass(2s);

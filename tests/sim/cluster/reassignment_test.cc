@@ -52,9 +52,9 @@ TEST_F(Reassign, AFormerSoleReplicaDropsItsLaggingNewFollowerFromTheIsr) {
 TEST_F(Reassign, RedirectingAMoveComparesWithTheTargetReplicationFactor) {
   createTopic({1});
   stop(3);
-  EXPECT_EQ(reassign(Ids{3}, false), ErrorCode::None);
-  EXPECT_EQ(reassign(Ids{3, 2}, false), ErrorCode::InvalidReplicationFactor);
-  EXPECT_EQ(reassign(Ids{2}, false), ErrorCode::None);
+  EXPECT_EQ(reassign(Ids{3}, /*allowsOtherFactor=*/false), ErrorCode::None);
+  EXPECT_EQ(reassign(Ids{3, 2}, /*allowsOtherFactor=*/false), ErrorCode::InvalidReplicationFactor);
+  EXPECT_EQ(reassign(Ids{2}, /*allowsOtherFactor=*/false), ErrorCode::None);
 }
 
 TEST_F(Reassign, CancellingRestoresTheOriginalReplicas) {
@@ -95,7 +95,7 @@ TEST_F(Reassign, AStoppedOldReplicaStaysEligibleWhileTheTargetIsBelowMinIsr) {
   produce(1, "kept");
   reassign(Ids{1, 2});
   stop(3);
-  cluster.kill(1, true);
+  cluster.kill(1, /*losesPower=*/true);
   for (const std::int32_t id : {1, 2, 3}) cluster.start(id);
   await("the move ends", [&] { return state().replicas == Ids{1, 2}; });
   EXPECT_THAT(logOf(2), ElementsAre("kept"));
@@ -113,7 +113,7 @@ TEST_F(Reassign, BadTargetsChangeNothing) {
   createTopic({1, 2});
   for (const Ids& target : {Ids{}, Ids{1, 1}, Ids{1, 9}, Ids{-1}})
     EXPECT_EQ(reassign(target), ErrorCode::InvalidReplicaAssignment);
-  EXPECT_EQ(reassign(Ids{1}, false), ErrorCode::InvalidReplicationFactor);
+  EXPECT_EQ(reassign(Ids{1}, /*allowsOtherFactor=*/false), ErrorCode::InvalidReplicationFactor);
   EXPECT_EQ(reassign(std::nullopt), ErrorCode::NoReassignmentInProgress);
   EXPECT_EQ(state().partitionEpoch, 0);
 }
@@ -139,7 +139,7 @@ class TwoDirectories : public Reassign {
 
 TEST_F(TwoDirectories, AStaleReplicaInARecoveredDirectoryIsDiscarded) {
   createTopic({1, 2});
-  cluster.failDirectory(2, false);
+  cluster.failDirectory(2, /*isReplaced=*/false);
   produce(1, "copied");
   awaitIsr({1});
   reassign(Ids{1});

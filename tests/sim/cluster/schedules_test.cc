@@ -8,7 +8,7 @@ namespace {
 TEST_F(Schedule, DoubleVoteAfterTheLeaderRestarts) {
   const raft::Leadership leadership = controller().raft.leadership();
   cluster.network.isolate(leadership.leaderId);
-  cluster.kill(leadership.leaderId, true);
+  cluster.kill(leadership.leaderId, /*losesPower=*/true);
   cluster.start(leadership.leaderId);
   std::optional<raft::VoteResponse> vote;
   const raft::VoteRequest again{.epoch = leadership.epoch,
@@ -43,7 +43,7 @@ class LostMetadata : public Schedule {
   void expectNoElection() {
     cluster.start(forgetful);
     cluster.pass(1s);
-    cluster.kill(forgetful, true);
+    cluster.kill(forgetful, /*losesPower=*/true);
     cluster.start(forgetful);
     cluster.pass(10s);
     EXPECT_EQ(cluster.controller(), 0);
@@ -177,7 +177,7 @@ TEST_F(Schedule, UnconfirmedIsrOfALeaderThatIsCutOff) {
 TEST_F(Schedule, LostAlterPartitionResponseAndControllerFailover) {
   createTopic({1, 2});
   stop(2);
-  holdProposals(false);
+  holdProposals(/*isResponse=*/false);
   cluster.start(2);
   await("the leader proposes", [&] { return replica(1).inSync().proposal().has_value(); });
   cluster.pass(100ms);
@@ -200,10 +200,10 @@ TEST_F(Schedule, StaleBrokerEpochInAProposal) {
   createTopic({1, 2});
   stop(2);
   produce(1, "unsynced");
-  holdProposals(false);
+  holdProposals(/*isResponse=*/false);
   cluster.start(2);
   await("the leader proposes", [&] { return replica(1).inSync().proposal().has_value(); });
-  cluster.kill(2, true);
+  cluster.kill(2, /*losesPower=*/true);
   cluster.network.cut(2, 1);
   cluster.start(2);
   await("the follower is live again", [&] { return cluster.serves(2); });
@@ -219,7 +219,7 @@ TEST_F(Schedule, EligibleLeaderIsAwaitedWhenTheLastLeaderLosesPower) {
   stop(3);
   produce(1, "kept");
   stop(2);
-  cluster.kill(1, true);
+  cluster.kill(1, /*losesPower=*/true);
   cluster.start(1);
   cluster.start(3);
   cluster.pass(5s);
@@ -265,12 +265,12 @@ TEST_F(Schedule, AKilledLeaderIsReplacedImmediatelyAndWinsAPreferredElectionAfte
   createTopic({1, 2, 3});
   cluster.kill(1);
   EXPECT_TRUE(cluster.await([&] { return replica(2).isLeader(); }, 500ms));
-  EXPECT_EQ(elect(false), ErrorCode::PreferredLeaderNotAvailable);
+  EXPECT_EQ(elect(/*isUnclean=*/false), ErrorCode::PreferredLeaderNotAvailable);
   cluster.start(1);
   awaitStable();
-  EXPECT_EQ(elect(false), ErrorCode::None);
+  EXPECT_EQ(elect(/*isUnclean=*/false), ErrorCode::None);
   EXPECT_EQ(state().leader, 1);
-  EXPECT_EQ(elect(false), ErrorCode::ElectionNotNeeded);
+  EXPECT_EQ(elect(/*isUnclean=*/false), ErrorCode::ElectionNotNeeded);
 }
 
 TEST_F(Schedule, AnOutOfSyncReplicaLeadsOnlyAfterAnUncleanElection) {
@@ -281,7 +281,7 @@ TEST_F(Schedule, AnOutOfSyncReplicaLeadsOnlyAfterAnUncleanElection) {
   awaitIsr({1});
   stop(1);
   EXPECT_EQ(state().leader, -1);
-  EXPECT_EQ(elect(true), ErrorCode::None);
+  EXPECT_EQ(elect(/*isUnclean=*/true), ErrorCode::None);
   EXPECT_EQ(state().leader, 2);
 }
 

@@ -222,20 +222,20 @@ class CrashWhileArchiving : public ShareSchedule {
 };
 
 TEST_F(CrashWhileArchiving, TheNextLeaderWritesTheDeadLetter) {
-  rejectAndCrash(false);
+  rejectAndCrash(/*isWritten=*/false);
   ASSERT_EQ(letters(), 0U);
   expectArchived();
   EXPECT_EQ(letters(), 1U);
 }
 
 TEST_F(CrashWhileArchiving, TheNextLeaderRepeatsAnUnconfirmedDeadLetter) {
-  rejectAndCrash(true);
+  rejectAndCrash(/*isWritten=*/true);
   expectArchived();
   EXPECT_EQ(letters(), 2U);
 }
 
 TEST_F(CrashWhileArchiving, TheRecordIsArchivedEvenIfItsDeadLetterFails) {
-  rejectAndCrash(false);
+  rejectAndCrash(/*isWritten=*/false);
   stop(1);
   expectArchived();
   EXPECT_EQ(letters(), 0U);
@@ -262,7 +262,7 @@ TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
   const auto& disk = dynamic_cast<const test::FaultyDisk&>(cluster.disk(3));
   const std::uint64_t before = disk.bytesRead();
   (void)startAcknowledging(session, 3, Types(kJobs, kReject));
-  awaitHeld(ApiKey::Produce, false);
+  awaitHeld(ApiKey::Produce, /*isResponse=*/false);
   cluster.network.reset(1);
   cluster.network.heal();
   const PartitionHistory& letters = invariants.history({kDeadLetters, 0});
@@ -322,7 +322,7 @@ TEST_F(LargeOriginals, DeadLetterWritersTakeTurns) {
   const auto& disk = dynamic_cast<const test::FaultyDisk&>(cluster.disk(3));
   const std::uint64_t before = disk.bytesRead();
   for (Session& session : sessions) rejectJobs(session);
-  awaitHeld(ApiKey::Produce, false);
+  awaitHeld(ApiKey::Produce, /*isResponse=*/false);
   cluster.pass(500ms);  // all writers start
   cluster.network.heal();
   await("the last letters are written", [&] { return lettersOf(kDeadLetters, kJobs - 1) == kGroups; });
@@ -336,7 +336,7 @@ TEST_F(LargeOriginals, StuckWritersDelayAnotherForAtMostTenSeconds) {
   Session& second = addGroup(kDeadLetters);
   rejectJobs(first);
   rejectJobs(second);
-  awaitHeld(ApiKey::Produce, false);
+  awaitHeld(ApiKey::Produce, /*isResponse=*/false);
   cluster.pass(500ms);
   rejectJobs(healthy);
   cluster.pass(9s);
@@ -394,7 +394,7 @@ class WriteInFlight : public ShareSchedule {
     Session second(cluster, 3, "second");
     EXPECT_THAT(fetchUpTo(first, 2), ElementsAre(0, 1, 2));
     const auto result = startAcknowledging(first, 0, {kRelease, kAccept, kRelease});
-    awaitHeld(ApiKey::WriteShareGroupState, false);
+    awaitHeld(ApiKey::WriteShareGroupState, /*isResponse=*/false);
     meanwhile();
     EXPECT_THAT(fetch(second), IsEmpty());
     for (const std::int32_t id : {1, 2}) cluster.kill(id);

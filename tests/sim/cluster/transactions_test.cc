@@ -65,7 +65,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   void init(Millis timeout) {
     await("the producer has an id", [&] {
       const auto response =
-          send(coordinator, protocol::InitProducerIdRequest{transactionalId, static_cast<int>(timeout.count())}, 5)();
+          send(coordinator, protocol::InitProducerIdRequest{transactionalId, static_cast<int>(timeout.count())},
+               /*version=*/5)();
       producer = response.producerId;
       epoch = response.producerEpoch;
       return response.errorCode == ErrorCode::None;
@@ -80,14 +81,17 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
                                                    .producerId = producer,
                                                    .producerEpoch = epoch,
                                                    .groupId = group},
-                  4)()
+                  /*version=*/4)()
           .errorCode;
     const protocol::AddPartitionsToTxnRequest request{.transactions = {},
                                                       .v3AndBelowTransactionalId = transactionalId,
                                                       .v3AndBelowProducerId = producer,
                                                       .v3AndBelowProducerEpoch = epoch,
                                                       .v3AndBelowTopics = {{partition.topic, {0}}}};
-    return send(coordinator, request, 3)().resultsByTopicV3AndBelow.at(0).resultsByPartition.at(0).partitionErrorCode;
+    return send(coordinator, request, /*version=*/3)()
+        .resultsByTopicV3AndBelow.at(0)
+        .resultsByPartition.at(0)
+        .partitionErrorCode;
   }
   std::function<ErrorCode()> startWrite() {
     record::BatchBuilder batch;
@@ -131,12 +135,12 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   void commitOffset(std::int64_t offset) {
     protocol::OffsetCommitRequest plain{group};
     plain.topics.push_back({"orders", {}, {{0, offset}}});
-    ASSERT_EQ(send(groupCoordinator, plain, 8)().topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
+    ASSERT_EQ(send(groupCoordinator, plain, /*version=*/8)().topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
   }
   auto fetchOffset(bool requireStable = true) {
     const protocol::OffsetFetchRequest request{
         .groupId = group, .topics = {{{"orders", {0}}}}, .groups = {}, .requireStable = requireStable};
-    return send(groupCoordinator, request, 7)().topics.at(0).partitions.at(0);
+    return send(groupCoordinator, request, /*version=*/7)().topics.at(0).partitions.at(0);
   }
   void hold(ApiKey api, bool isResponse) {
     cluster.network.hold([=](const auto& message) { return message.api == api && message.isResponse == isResponse; });
@@ -174,9 +178,9 @@ INSTANTIATE_TEST_SUITE_P(Protocol, TransactionSchedule, testing::Values(1, 2), t
 
 TEST_P(TransactionSchedule, AnAbortInvalidatesAVerificationInProgress) {
   ASSERT_EQ(add(kOrders), ErrorCode::None);
-  hold(ApiKey::AddPartitionsToTxn, true);
+  hold(ApiKey::AddPartitionsToTxn, /*isResponse=*/true);
   const auto written = startWrite();
-  ASSERT_EQ(end(false), ErrorCode::None);
+  ASSERT_EQ(end(/*commits=*/false), ErrorCode::None);
   heal();
   EXPECT_EQ(written(), isV2() ? ErrorCode::InvalidProducerEpoch : ErrorCode::InvalidTxnState);
   EXPECT_THAT(kinds(), ElementsAre(Kind::Abort));
@@ -185,7 +189,7 @@ TEST_P(TransactionSchedule, AnAbortInvalidatesAVerificationInProgress) {
 TEST_P(TransactionSchedule, ATimeoutInvalidatesAVerificationInProgress) {
   init(500ms);
   ASSERT_EQ(add(kOrders), ErrorCode::None);
-  hold(ApiKey::AddPartitionsToTxn, true);
+  hold(ApiKey::AddPartitionsToTxn, /*isResponse=*/true);
   const auto written = startWrite();
   cluster.pass(1s);
   heal();
@@ -195,8 +199,8 @@ TEST_P(TransactionSchedule, ATimeoutInvalidatesAVerificationInProgress) {
 
 TEST_P(TransactionSchedule, TheNextTransactionWaitsForTheOldMarkers) {
   write();
-  hold(ApiKey::WriteTxnMarkers, false);
-  ASSERT_EQ(end(true), ErrorCode::None);
+  hold(ApiKey::WriteTxnMarkers, /*isResponse=*/false);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
   EXPECT_EQ(isV2() ? startWrite()() : add(kOrders), ErrorCode::ConcurrentTransactions);
   if (isV2()) {
     const auto retriedByBroker = startWrite();
@@ -211,16 +215,16 @@ TEST_P(TransactionSchedule, TheNextTransactionWaitsForTheOldMarkers) {
 
 TEST_P(TransactionSchedule, ANewCoordinatorRecognizesARepeatedEndTxn) {
   write();
-  hold(ApiKey::WriteTxnMarkers, false);
-  const auto lost = startEnd(true)();
+  hold(ApiKey::WriteTxnMarkers, /*isResponse=*/false);
+  const auto lost = startEnd(/*commits=*/true)();
   replace(coordinator);
-  EXPECT_EQ(end(true), ErrorCode::ConcurrentTransactions);
-  EXPECT_EQ(end(false), ErrorCode::InvalidTxnState);
+  EXPECT_EQ(end(/*commits=*/true), ErrorCode::ConcurrentTransactions);
+  EXPECT_EQ(end(/*commits=*/false), ErrorCode::InvalidTxnState);
   heal();
-  EXPECT_EQ(end(false), ErrorCode::InvalidTxnState);
-  EXPECT_EQ(end(true), ErrorCode::None);
+  EXPECT_EQ(end(/*commits=*/false), ErrorCode::InvalidTxnState);
+  EXPECT_EQ(end(/*commits=*/true), ErrorCode::None);
   EXPECT_EQ(lost.producerEpoch, isV2() ? epoch : -1);
-  EXPECT_EQ(end(false), isV2() ? ErrorCode::None : ErrorCode::InvalidTxnState)
+  EXPECT_EQ(end(/*commits=*/false), isV2() ? ErrorCode::None : ErrorCode::InvalidTxnState)
       << "an abort without partitions should succeed only in v2";
   EXPECT_EQ(epoch, isV2() ? 2 : 0);
 }
@@ -228,17 +232,17 @@ TEST_P(TransactionSchedule, ANewCoordinatorRecognizesARepeatedEndTxn) {
 TEST_P(TransactionSchedule, MarkersAreSentOnlyAfterTheDecisionIsReplicated) {
   write();
   cluster.network.cut(1, 2);
-  (void)startEnd(true);
+  (void)startEnd(/*commits=*/true);
   cluster.pass(500ms);
   replace(coordinator);
-  EXPECT_EQ(end(false), ErrorCode::None);
+  EXPECT_EQ(end(/*commits=*/false), ErrorCode::None);
   EXPECT_THAT(kinds(), ElementsAre(Kind::Transactional, Kind::Abort));
 }
 
 TEST_P(TransactionSchedule, ALateMarkerOfADeposedCoordinatorDoesNotEndTheNextTransaction) {
   write();
   cluster.network.hold([](const auto& message) { return message.api == ApiKey::WriteTxnMarkers && message.from == 1; });
-  ASSERT_EQ(end(true), ErrorCode::None);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
   replace(coordinator);
   write();
   heal();
@@ -249,11 +253,11 @@ TEST_P(TransactionSchedule, OffsetsStayPendingWhenTheGroupMoves) {
   sendOffset(5);
   replace(groupCoordinator);
   EXPECT_EQ(fetchOffset().errorCode, ErrorCode::UnstableOffsetCommit);
-  EXPECT_EQ(fetchOffset(false).committedOffset, -1);
-  ASSERT_EQ(end(true), ErrorCode::None);
+  EXPECT_EQ(fetchOffset(/*requireStable=*/false).committedOffset, -1);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
   EXPECT_EQ(fetchOffset().committedOffset, 5);
   sendOffset(6);
-  ASSERT_EQ(end(false), ErrorCode::None);
+  ASSERT_EQ(end(/*commits=*/false), ErrorCode::None);
   EXPECT_EQ(fetchOffset().committedOffset, 5);
 }
 
@@ -261,7 +265,7 @@ TEST_P(TransactionSchedule, ALaterPlainCommitWinsOverAPendingOffset) {
   sendOffset(5);
   commitOffset(3);
   replace(groupCoordinator);
-  ASSERT_EQ(end(true), ErrorCode::None);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
   EXPECT_EQ(fetchOffset().committedOffset, 3);
 }
 
@@ -281,7 +285,7 @@ class CleanedCoordinator : public TransactionSchedule {
   }
 
   void deleteGroup() {
-    ASSERT_EQ(send(groupCoordinator, protocol::DeleteGroupsRequest{{group}}, 2)().results.at(0).errorCode,
+    ASSERT_EQ(send(groupCoordinator, protocol::DeleteGroupsRequest{{group}}, /*version=*/2)().results.at(0).errorCode,
               ErrorCode::None);
   }
   /// Writes to both logs for long enough that the cleaner could remove all tombstones and markers before the writes.
@@ -305,11 +309,14 @@ class CleanedCoordinator : public TransactionSchedule {
     std::vector<std::string> lines;
     for (const std::string& name : names) {
       group = name;
-      const auto described = send(groupCoordinator, protocol::DescribeGroupsRequest{{name}}, 5)().groups.at(0);
-      const auto txn = send(coordinator, protocol::DescribeTransactionsRequest{{name}}, 0)().transactionStates.at(0);
-      lines.push_back(fmt::format(
-          "{}: {} group, offset {}{}, transaction '{}'", name, described.groupState, fetchOffset(false).committedOffset,
-          fetchOffset().errorCode == ErrorCode::None ? "" : " (unstable)", txn.transactionState));
+      const auto described =
+          send(groupCoordinator, protocol::DescribeGroupsRequest{{name}}, /*version=*/5)().groups.at(0);
+      const auto txn =
+          send(coordinator, protocol::DescribeTransactionsRequest{{name}}, /*version=*/0)().transactionStates.at(0);
+      lines.push_back(fmt::format("{}: {} group, offset {}{}, transaction '{}'", name, described.groupState,
+                                  fetchOffset(/*requireStable=*/false).committedOffset,
+                                  fetchOffset().errorCode == ErrorCode::None ? "" : " (unstable)",
+                                  txn.transactionState));
     }
     return lines;
   }
@@ -330,27 +337,27 @@ INSTANTIATE_TEST_SUITE_P(Protocol, CleanedCoordinator, testing::Values(2), testi
 
 TEST_P(CleanedCoordinator, CleanedOffsetsReplay) {
   use("expired");
-  endWithOffset(1, true);
+  endWithOffset(1, /*commits=*/true);
   cluster.pass(22s);
   use("aborted");
   commitOffset(2);
-  endWithOffset(3, false);
+  endWithOffset(3, /*commits=*/false);
   use("committed");
   commitOffset(4);
-  endWithOffset(5, true);
+  endWithOffset(5, /*commits=*/true);
   use("overtaken");
   sendOffset(6);
   commitOffset(7);
-  ASSERT_EQ(end(true), ErrorCode::None);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
   use("deleted");
   commitOffset(8);
   sendOffset(9);
   deleteGroup();
-  ASSERT_EQ(end(true), ErrorCode::None);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
   use("recreated");
   commitOffset(10);
   deleteGroup();
-  endWithOffset(11, true);
+  endWithOffset(11, /*commits=*/true);
   use("joined");  // its last group record follows its offset
   commitOffset(12);
   const protocol::JoinGroupRequest join{.groupId = group,
@@ -360,9 +367,10 @@ TEST_P(CleanedCoordinator, CleanedOffsetsReplay) {
                                         .groupInstanceId = {},
                                         .protocolType = "consumer",
                                         .protocols = {{"range"}}};
-  const auto member = send(groupCoordinator, join, 3)();
+  const auto member = send(groupCoordinator, join, /*version=*/3)();
   ASSERT_EQ(
-      send(groupCoordinator, protocol::SyncGroupRequest{group, member.generationId, member.memberId}, 2)().errorCode,
+      send(groupCoordinator, protocol::SyncGroupRequest{group, member.generationId, member.memberId}, /*version=*/2)()
+          .errorCode,
       ErrorCode::None);
   ASSERT_GT(countTombstones(3, kOffsets), 0U);
   ASSERT_GT(countTombstones(2, kTransactionLog), 0U);

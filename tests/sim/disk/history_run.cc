@@ -173,7 +173,7 @@ void Run::injectFault(const Event& event, Random& random) {
     case Action::OpenTooMany:
       context_.trace.logEvent("too many files are open");
       context_.diskIsShort = true;
-      context_.disk.refuseToOpen(true);
+      context_.disk.refuseToOpen(/*refuse=*/true);
       return;
     case Action::WriteBack:
       context_.trace.logEvent("the system writes some changes to the disk");

@@ -166,10 +166,10 @@ TEST(PowerLoss, AfterACleanStopBringsNoDeletedRecordsBack) {
 TEST(FullTable, AChangeOfTheMetadataCommitsWhileNoFileCanBeOpened) {
   Machine machine(1);
   ASSERT_EQ(machine.create("orders"), ErrorCode::None);
-  machine.disk.refuseToOpen(true);
+  machine.disk.refuseToOpen(/*refuse=*/true);
   EXPECT_EQ(machine.create("payments"), ErrorCode::None);
   EXPECT_FALSE(machine.broker.failure());
-  machine.disk.refuseToOpen(false);
+  machine.disk.refuseToOpen(/*refuse=*/false);
   machine.broker.pass(Millis(3'000));
   EXPECT_FALSE(machine.broker.append({"payments", 0}, SentBatch{.number = 1}.encode()).error);
 }

@@ -55,7 +55,7 @@ bool Replica::start() {
   running_ = std::move(running);
   if (const Status started = running_->driver->start(); !started) {
     options_.log.error("cannot start: {}", started.error().context());
-    kill(true);
+    kill(/*losesPower=*/true);
     return false;
   }
   return true;

@@ -63,7 +63,7 @@ class Quorum {
     trace_.logEvent("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers);
   }
   ~Quorum() {
-    for (const auto& node : nodes_) node->replica->kill(false);
+    for (const auto& node : nodes_) node->replica->kill(/*losesPower=*/false);
   }
   Quorum(const Quorum&) = delete;
   Quorum& operator=(const Quorum&) = delete;
@@ -149,7 +149,7 @@ class Quorum {
   void failed(Node& node, const Error& error) {
     if (node.replica->disk().hasProcessEnded()) return;
     invariants_.gaveUp(*node.replica, error);
-    scheduler_.in({}, [this, &node] { kill(node, true); });
+    scheduler_.in({}, [this, &node] { kill(node, /*losesPower=*/true); });
   }
 
   // --- faults --------------------------------------------------------------------------------------------------------
@@ -182,7 +182,7 @@ class Quorum {
   void reapEnded() {
     for (const auto& node : nodes_) {
       if (!node->replica->isUp() || !node->replica->disk().hasProcessEnded()) continue;
-      kill(*node, false);
+      kill(*node, /*losesPower=*/false);
       node->losesPowerSoon = random_->below(2) == 0;
     }
   }
@@ -190,7 +190,7 @@ class Quorum {
   void step(Node& node) {
     if (!node.losesPowerSoon || random_->below(4) != 0) return;
     node.losesPowerSoon = false;
-    scheduler_.in({}, [this, &node] { kill(node, true); });
+    scheduler_.in({}, [this, &node] { kill(node, /*losesPower=*/true); });
   }
   void injectFault() {
     if (faults_.empty()) return;
@@ -198,7 +198,7 @@ class Quorum {
     const std::int32_t id = node.replica->id();
     switch (faults_[random_->below(faults_.size())]) {
       case Fault::Kill:
-        kill(node, false);
+        kill(node, /*losesPower=*/false);
         return;
       case Fault::KillInWrite:
         if (!node.replica->isUp()) return;
@@ -206,11 +206,11 @@ class Quorum {
         node.replica->disk().endProcessAfter(static_cast<int>(random_->below(12)));
         return;
       case Fault::LosePower:
-        kill(node, true);
+        kill(node, /*losesPower=*/true);
         return;
       case Fault::LoseAllPower:
         if (random_->below(4) != 0) return;
-        for (const auto& victim : nodes_) kill(*victim, true);
+        for (const auto& victim : nodes_) kill(*victim, /*losesPower=*/true);
         return;
       case Fault::LosePowerSoon:
         node.losesPowerSoon = true;
@@ -365,7 +365,7 @@ class Quorum {
     cuts_.clear();
     slowUntil_ = {};
     for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      if (nodes_[i]->isEnding) kill(*nodes_[i], false);
+      if (nodes_[i]->isEnding) kill(*nodes_[i], /*losesPower=*/false);
       nodes_[i]->losesPowerSoon = false;
       nodes_[i]->replica->disk().heal();
       nodes_[i]->replica->freeze({});

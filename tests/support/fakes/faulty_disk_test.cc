@@ -25,7 +25,7 @@ void put(FaultyDisk& disk, const std::string& path, std::string_view text, bool 
 
 TEST(FaultyDisk, KeepsEverythingWhenTheProcessEnds) {
   FaultyDisk disk(1);
-  put(disk, "/d/a", "text", false, false);
+  put(disk, "/d/a", "text", /*syncsFile=*/false, /*syncsDirectory=*/false);
   disk.endProcessAfter(0);
   disk.restartProcess();
   EXPECT_EQ(disk.peek("/d/a"), "text");
@@ -34,7 +34,7 @@ TEST(FaultyDisk, KeepsEverythingWhenTheProcessEnds) {
 TEST(FaultyDisk, KeepsWhatWasSyncedWhenThePowerFails) {
   for (std::uint64_t seed = 0; seed < 50; ++seed) {
     FaultyDisk disk(seed);
-    put(disk, "/d/a", "text", true, true);
+    put(disk, "/d/a", "text", /*syncsFile=*/true, /*syncsDirectory=*/true);
     disk.losePower();
     EXPECT_EQ(disk.peek("/d/a"), "text") << seed;
   }
@@ -44,7 +44,7 @@ TEST(FaultyDisk, LosesUnsyncedBytesAndNamesIndependently) {
   int missing = 0, empty = 0, whole = 0;
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     FaultyDisk disk(seed);
-    put(disk, "/d/a", "text", false, false);
+    put(disk, "/d/a", "text", /*syncsFile=*/false, /*syncsDirectory=*/false);
     disk.losePower();
     const auto left = disk.peek("/d/a");
     missing += left ? 0 : 1;
@@ -60,7 +60,7 @@ TEST(FaultyDisk, FindsAFileUnderItsOldOrItsNewNameAfterARename) {
   int renamed = 0;
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     FaultyDisk disk(seed);
-    put(disk, "/d/a", "text", true, true);
+    put(disk, "/d/a", "text", /*syncsFile=*/true, /*syncsDirectory=*/true);
     ASSERT_TRUE(disk.rename("/d/a", "/d/b"));
     disk.losePower();
     EXPECT_NE(disk.peek("/d/a").has_value(), disk.peek("/d/b").has_value()) << seed;
@@ -74,7 +74,7 @@ TEST(FaultyDisk, ReportsSuccessForTheSyncAfterAFailedOne) {
   int lost = 0;
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     FaultyDisk disk(seed);
-    put(disk, "/d/a", "old!", true, true);
+    put(disk, "/d/a", "old!", /*syncsFile=*/true, /*syncsDirectory=*/true);
     std::string reported;
     disk.watch([&reported](const std::string& path, const Error&) { reported = path; });
     const auto file = disk.open("/d/a", OpenMode::Write);
@@ -94,7 +94,7 @@ TEST(FaultyDisk, ReportsSuccessForTheSyncAfterAFailedOne) {
 
 TEST(FaultyDisk, WritesPartiallyWhenFullWithoutNotifying) {
   FaultyDisk disk(1);
-  put(disk, "/d/a", "", false, false);
+  put(disk, "/d/a", "", /*syncsFile=*/false, /*syncsDirectory=*/false);
   bool reported = false;
   disk.watch([&reported](const std::string&, const Error&) { reported = true; });
   disk.fillUp(3);
@@ -111,7 +111,7 @@ TEST(FaultyDisk, WritesPartiallyWhenFullWithoutNotifying) {
 
 TEST(FaultyDisk, IgnoresWritesFromAnEndedProcess) {
   FaultyDisk disk(1);
-  put(disk, "/d/a", "text", false, false);
+  put(disk, "/d/a", "text", /*syncsFile=*/false, /*syncsDirectory=*/false);
   disk.endProcessAfter(2);
   EXPECT_TRUE(disk.rename("/d/a", "/d/b"));
   EXPECT_FALSE(disk.rename("/d/b", "/d/c"));

@@ -129,15 +129,16 @@ const std::vector<std::string> kHere = {"localhost", "127.0.0.1", "::1"};
 
 }  // namespace
 
-Authority::Authority(const std::string& name) : self_(make({.commonName = name}, nullptr, nullptr, true)) {}
+Authority::Authority(const std::string& name)
+    : self_(make({.commonName = name}, nullptr, nullptr, /*authority=*/true)) {}
 
 Identity Authority::issue(const CertificateRequest& request) const {
   const Certificate issuer = certificateOf(self_.certificate);
   const Key key = keyOf(self_.key);
-  return make(request, issuer.get(), key.get(), false);
+  return make(request, issuer.get(), key.get(), /*authority=*/false);
 }
 
-Identity selfSigned(const CertificateRequest& request) { return make(request, nullptr, nullptr, false); }
+Identity selfSigned(const CertificateRequest& request) { return make(request, nullptr, nullptr, /*authority=*/false); }
 
 std::string encryptedKey(const std::string& key, const std::string& password) {
   return pem(keyOf(key).get(), password);

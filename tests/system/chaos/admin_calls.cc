@@ -103,7 +103,7 @@ void runAdminCase(const CallCase& callCase, CallEnvironment& environment, CaseFi
   Admin admin({{"bootstrap.servers", environment.bootstrap(callCase.condition)},
                {"request.timeout.ms", std::to_string(callCase.requestTimeout().count())}});
   if (callCase.prepared) (void)admin.listTopics({.timeout = 60s}).get();
-  environment.setCondition(callCase.condition, false);
+  environment.setCondition(callCase.condition, /*changed=*/false);
   CaseFindings closing(callCase.slack);
   const auto close = [&] {
     if (callCase.mutant == Mutant::LateClose) std::this_thread::sleep_for(callCase.longTimeout);

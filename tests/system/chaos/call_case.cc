@@ -115,7 +115,7 @@ void CaseFindings::add(CaseReport other) {
 CaseReport runCase(const CallCase& callCase, CallEnvironment& environment) {
   CaseFindings findings(callCase.slack);
   try {
-    environment.setCondition(BrokerCondition::Up, false);
+    environment.setCondition(BrokerCondition::Up, /*changed=*/false);
     switch (callCase.client) {
       case ClientKind::Producer:
         runProducerCase(callCase, environment, findings);

@@ -172,7 +172,7 @@ void runConsumerCase(const CallCase& callCase, CallEnvironment& environment, Cas
   else
     consumer.assign(both());
   if (callCase.prepared) prepare(consumer);
-  environment.setCondition(callCase.condition, false);
+  environment.setCondition(callCase.condition, /*changed=*/false);
   bool woken = false;
   {
     const Interrupter beside(callCase, environment, [&] {

@@ -9,7 +9,7 @@ Interrupter::Interrupter(const CallCase& callCase, CallEnvironment& environment,
         const TimePoint start = systemClock().now();
         const auto change = [&] {
           std::this_thread::sleep_until(start + callCase.changeAfter);
-          environment.setCondition(callCase.condition, true);
+          environment.setCondition(callCase.condition, /*changed=*/true);
         };
         const bool changes = callCase.condition >= BrokerCondition::GoesDown;
         const bool changesFirst = callCase.changeAfter <= callCase.interruptAfter;

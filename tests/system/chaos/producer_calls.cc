@@ -124,7 +124,7 @@ void runProducerCase(const CallCase& callCase, CallEnvironment& environment, Cas
     send(*producer, counts, "calls", 10);
     producer->flush();
   }
-  environment.setCondition(callCase.condition, false);
+  environment.setCondition(callCase.condition, /*changed=*/false);
   {
     const Interrupter beside(callCase, environment, [&] {
       closing.timed(fmt::format("close({}) by another thread", callCase.closeLimit.count()), callCase.closeLimit, [&] {

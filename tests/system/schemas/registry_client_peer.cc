@@ -27,7 +27,7 @@ void tour(const SchemaRegistry& registry) {
   const Schema sizes{.text = R"({"type":"array","items":"Size"})", .references = {{"Size", subject, 1}}};
   const std::int32_t id = registry.registerSchema(subject, size);
   std::cout << "found " << (registry.getId(subject, size) == id) << (registry.getSchemaById(id) == size)
-            << (registry.getSchemaMetadata(subject, 1).id == id) << '\n';
+            << (registry.getSchemaMetadata(subject, /*version=*/1).id == id) << '\n';
 
   HeaderList headers;
   const auto value = AvroValue::array({"L", "S"});
@@ -46,10 +46,10 @@ void tour(const SchemaRegistry& registry) {
     std::cout << registry.getCompatibility(name) << '\n';
   std::cout << "compatible " << registry.testCompatibility(subject, size) << '\n';
   registry.registerSchema("t-value", {.text = R"("long")"});
-  registry.deleteSchemaVersion("t-value", 1);
+  registry.deleteSchemaVersion("t-value", /*version=*/1);
   for (const std::int32_t version : registry.getAllVersions("t-value")) std::cout << "version " << version << '\n';
   std::cout << "deleted " << registry.deleteSubject("t-value").back() << '\n';
-  registry.deleteSubject("t-value", true);
+  registry.deleteSubject("t-value", /*permanent=*/true);
   printRefusal([&] { static_cast<void>(registry.getAllVersions("t-value")); });
   printRefusal([&] { static_cast<void>(registry.getSchemaById(99)); });
 }

@@ -49,7 +49,7 @@ class FakeClient final : public client::Client {
 
 class NetworkAdminTest : public ::testing::Test {
  protected:
-  NetworkAdminTest() { connect(false); }
+  NetworkAdminTest() { connect(/*toControllers=*/false); }
   void connect(bool toControllers, std::int32_t retries = INT32_MAX) {
     auto client = std::make_unique<FakeClient>(toControllers, retries);
     client_ = client.get();

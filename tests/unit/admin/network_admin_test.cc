@@ -135,7 +135,7 @@ TEST_F(NetworkAdminTest, EveryStepHasTheCallsDeadlineAndTheFullRequestTimeout) {
   };
   for (const auto& call : calls) {
     SCOPED_TRACE(&call - calls);
-    connect(false);
+    connect(/*toControllers=*/false);
     const TimePoint deadline = client_->loop().now() + timeout;
     call();
     client_->loop().advance(Millis(100));
@@ -179,7 +179,7 @@ TEST_F(NetworkAdminTest, ALongCallIsSplitIntoRequestsThatEndBeforeTheRequestTime
 
 TEST_F(NetworkAdminTest, CreatePartitionsForwardsValidateOnly) {
   for (const bool validateOnly : {false, true}) {
-    connect(false);
+    connect(/*toControllers=*/false);
     admin_->createPartitions({{"t", {.totalCount = 4}}}, {.validateOnly = validateOnly}, [](auto) {});
     respondToMetadata();
     auto sent = network().take<protocol::CreatePartitionsRequest>();
@@ -251,13 +251,13 @@ TEST_F(NetworkAdminTest, ReportsQuotaErrorAtOnceWithoutRetryOnQuotaViolation) {
 
 TEST_F(NetworkAdminTest, DefaultPartitionsAndReplicationRequireCreateTopicsV4) {
   std::string result;
-  network().setVersion(2, protocol::ApiKey::CreateTopics, 3);
+  network().setVersion(2, protocol::ApiKey::CreateTopics, /*version=*/3);
   admin_->createTopics({{.name = "t"}}, {}, [&](auto outcomes) { result = errorNameOrOk(outcomes.at("t")); });
   respondToMetadata();
   ASSERT_EQ(network().pending().size(), 1U);
   auto& call = dynamic_cast<client::TypedCall<protocol::CreateTopicsRequest>&>(*network().pending().front().call);
-  EXPECT_EQ(call.request(3).error().code(), ErrorCode::UnsupportedVersion);
-  EXPECT_TRUE(call.request(4));
+  EXPECT_EQ(call.request(/*version=*/3).error().code(), ErrorCode::UnsupportedVersion);
+  EXPECT_TRUE(call.request(/*version=*/4));
   network().disconnect(2, client::Channel::General, ErrorCode::UnsupportedVersion);
   EXPECT_EQ(result, "UNSUPPORTED_VERSION");
 }
@@ -423,7 +423,7 @@ TEST_F(NetworkAdminTest, DescribesClassicGroupAfterCoordinatorMoves) {
   group.protocolData = "range";
   auto& member = group.members.emplace_back();
   member.memberId = "m";
-  member.memberAssignment = *protocol::encodeVersioned(assignment, 3);
+  member.memberAssignment = *protocol::encodeVersioned(assignment, /*version=*/3);
   auto& odd = group.members.emplace_back();
   odd.memberAssignment = Buffer::copyOf("not an assignment");
   request.respond(response);
@@ -579,7 +579,7 @@ TEST_F(NetworkAdminTest, AlteringOffsetsIsRetriedWhileTheGroupRebalances) {
 }
 
 TEST_F(NetworkAdminTest, ASilentLeaderDelaysNoRetryAtAnotherAndRetriesAreCounted) {
-  connect(false, /*retries=*/1);
+  connect(/*toControllers=*/false, /*retries=*/1);
   admin_->listOffsets({{{"t", 0}, {}}, {{"t", 1}, {}}}, {}, [](auto) {});
   const protocol::MetadataResponse leaders{
       .topics = {
@@ -597,7 +597,7 @@ TEST_F(NetworkAdminTest, ASilentLeaderDelaysNoRetryAtAnotherAndRetriesAreCounted
 }
 
 TEST_F(NetworkAdminTest, AnUnsentOrThrottledAttemptUsesNoRetry) {
-  connect(false, /*retries=*/0);
+  connect(/*toControllers=*/false, /*retries=*/0);
   const auto error = std::make_shared<Error>();
   admin_->createTopics({{.name = "a"}}, {.timeout = Millis(1100)}, [error](auto all) { *error = all.at("a").error; });
   respondToMetadata();

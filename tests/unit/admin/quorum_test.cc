@@ -166,7 +166,7 @@ TEST_F(NetworkAdminTest, RejectsFeatureUpgradeToLevelZero) {
 }
 
 TEST_F(NetworkAdminTest, FailsImmediatelyIfBootstrapControllerIsABroker) {
-  connect(true);
+  connect(/*toControllers=*/true);
   std::string result;
   admin_->describeMetadataQuorum({}, [&](auto outcome) { result = errorNameOrOk(outcome); });
   run();
@@ -178,7 +178,7 @@ TEST_F(NetworkAdminTest, FailsImmediatelyIfBootstrapControllerIsABroker) {
 }
 
 TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
-  connect(true);
+  connect(/*toControllers=*/true);
   std::string quorum;
   std::string topics;
   admin_->describeMetadataQuorum({}, [&](auto outcome) { quorum = errorNameOrOk(outcome); });
@@ -205,7 +205,7 @@ TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
 }
 
 TEST_F(NetworkAdminTest, AVoterChangeLooksForTheNewControllerAndReportsADenial) {
-  connect(true);
+  connect(/*toControllers=*/true);
   const auto result = std::make_shared<std::string>();
   admin_->removeRaftVoter(5, "JEXY6aqzQY-32P5TStzaFg", {},
                           [result](auto outcome) { *result = errorNameOrOk(outcome); });

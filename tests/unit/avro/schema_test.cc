@@ -46,7 +46,7 @@ TEST(AvroSchema, PrintsImportsByNameAndNormalizesTheOrderOfProperties) {
   const auto schema = AvroSchema::parse(text, {money, tax});
   EXPECT_EQ(schema.fullName(), "a.R");
   EXPECT_EQ(schema.toString(), json(start + "'z':1.5,'y':{'b':1,'a':2},'aliases':['T','S']}"));
-  EXPECT_EQ(printSchema(schema, true), json(start + "'y':{'a':2,'b':1},'z':1.5,'aliases':['S','T']}"));
+  EXPECT_EQ(printSchema(schema, /*normalize=*/true), json(start + "'y':{'a':2,'b':1},'z':1.5,'aliases':['S','T']}"));
   EXPECT_THAT(BAD_ARGUMENT(AvroSchema::parse(text, {json(record("a.Money", "")), tax})), HasSubstr("defined twice"));
 }
 

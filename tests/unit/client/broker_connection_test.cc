@@ -17,7 +17,7 @@ TEST_F(NetworkClientTest, ConnectsOnFirstRequestAndNegotiatesVersionsFirst) {
   EXPECT_EQ(negotiation.api->key, protocol::ApiKey::ApiVersions);
   EXPECT_EQ(negotiation.version(), 5);
   EXPECT_EQ(negotiation.header.clientId, "test");
-  const auto body = protocol::decode<protocol::ApiVersionsRequest>(negotiation.body, 5);
+  const auto body = protocol::decode<protocol::ApiVersionsRequest>(negotiation.body, /*version=*/5);
   EXPECT_EQ(body->clientSoftwareName, "klamm");
   EXPECT_EQ(connection.unread(), 0U);
   connection.respond(negotiation, versionsOf({{3, 0, 9}}));
@@ -37,7 +37,8 @@ TEST_F(NetworkClientTest, RetriesApiVersionsWithVersionOfferedByBroker) {
   const auto first = connection.takeRequest();
   auto refusal = versionsOf({{18, 0, 2}});
   refusal.errorCode = ErrorCode::UnsupportedVersion;
-  connection.respond(first.header.correlationId, 0, refusal);  // this error response always uses the v0 format
+  connection.respond(first.header.correlationId, /*version=*/0,
+                     refusal);  // this error response always uses the v0 format
   const auto second = connection.takeRequest();
   EXPECT_EQ(second.version(), 2);
   connection.respond(second, versionsOf({{3, 0, 7}}));
@@ -50,7 +51,7 @@ TEST_F(NetworkClientTest, FallsBackToApiVersionsV0IfBrokerOffersNoVersions) {
   connection.open();
   ApiVersionsResponse refusal;
   refusal.errorCode = ErrorCode::UnsupportedVersion;
-  connection.respond(connection.takeRequest().header.correlationId, 0, refusal);
+  connection.respond(connection.takeRequest().header.correlationId, /*version=*/0, refusal);
   const auto second = connection.takeRequest();
   EXPECT_EQ(second.version(), 0);
   connection.respond(second, refusal);  // no version is left to try
@@ -66,7 +67,7 @@ TEST_F(NetworkClientTest, FallsBackToApiVersionsV4ForKafka43) {
   EXPECT_EQ(identityIn(first), "cluster 1");
   auto refusal = versionsOf({{18, 0, 4}});
   refusal.errorCode = ErrorCode::UnsupportedVersion;
-  connection.respond(first.header.correlationId, 0, refusal);
+  connection.respond(first.header.correlationId, /*version=*/0, refusal);
   const auto second = connection.takeRequest();
   EXPECT_EQ(second.version(), 4);
   connection.respond(second, versionsOf({{3, 0, 13}, {18, 0, 4}}));

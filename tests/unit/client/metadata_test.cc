@@ -428,7 +428,7 @@ TEST_F(CoordinatorDriverTest, LearnsTheNewAddressOfAKnownNode) {
 }
 
 TEST_F(CoordinatorDriverTest, UsesSingleKeyRequestForOldBrokers) {
-  network_.setVersion(kAnyNode, protocol::ApiKey::FindCoordinator, 2);
+  network_.setVersion(kAnyNode, protocol::ApiKey::FindCoordinator, /*version=*/2);
   find("g");
   auto request = network_.take<FindCoordinatorRequest>();
   EXPECT_EQ(request.request.key, "g");

@@ -42,7 +42,7 @@ class FetchAhead : public ::testing::Test {
   }
   std::size_t pendingCount() { return fixture_.network.pending().size(); }
 
-  ConsumerFixture fixture_{ConsumerSettings(), false};
+  ConsumerFixture fixture_{ConsumerSettings(), /*group=*/false};
 };
 
 TEST_F(FetchAhead, SendsNextFetchBeforeResponseIsComplete) {

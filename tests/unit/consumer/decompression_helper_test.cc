@@ -153,7 +153,7 @@ TEST(PollOfACompressedBacklog, UsesTheIoThreadUnlessItsMemoryIsRationed) {
     ConsumerSettings settings;
     settings.reset.kind = ResetPolicy::Kind::Earliest;
     settings.maxPollRecords = 1;
-    ConsumerFixture fixture(settings, false);
+    ConsumerFixture fixture(settings, /*group=*/false);
     for (record::BatchReader reader(Buffer::unowned(backlog.bytes)); !reader.rest().empty();)
       fixture.broker.logs[kT0].push_back((*reader.next())->bytes());
     fixture.broker.ends[kT0] = 10;

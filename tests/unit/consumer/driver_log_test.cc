@@ -15,7 +15,7 @@ class EngineLogTest : public ::testing::Test {
  protected:
   EngineLogTest() {
     EXPECT_TRUE(subscriptions_.assignByUser({{"t", 0}}));
-    subscriptions_.startAt(state(), {7}, false);
+    subscriptions_.startAt(state(), {7}, /*validate=*/false);
     subscriptions_.permit(FetchPermission::Records);
   }
   PartitionState& state() { return *subscriptions_.partitions().edit(TopicPartition{"t", 0}); }

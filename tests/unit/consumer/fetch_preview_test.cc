@@ -135,7 +135,8 @@ TEST(FetchPreview, IgnoresThrottledFailedAndOtherUnusualResponses) {
               r.responses[0].partitions[1].abortedTransactions->emplace_back();
             }),
             Progress::Nothing);
-  EXPECT_EQ(FetchPreview(11).scan(frameOf(plain(), 11)), Progress::Nothing) << "should not preview an old version";
+  EXPECT_EQ(FetchPreview(/*version=*/11).scan(frameOf(plain(), /*version=*/11)), Progress::Nothing)
+      << "should not preview an old version";
 }
 
 TEST(FetchPreview, IgnoresBatchesWithAnInvalidHeader) {

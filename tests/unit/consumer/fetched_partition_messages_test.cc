@@ -103,10 +103,10 @@ TEST_F(OldFormats, AMixedLogMayEndAnywhere) {
 TEST_F(OldFormats, CrcsAreCheckedOnRequest) {
   const Buffer log = joined({fromHex(golden::kV1None), message(106, 1, asBytes("x"))});
   EXPECT_THAT(read(log), ::testing::StartsWith(fmt::format("{}reading t-0 at offset 106: message", kAll)));
-  EXPECT_EQ(read(log, 106, false), "106 =x; ");
+  EXPECT_EQ(read(log, 106, /*checkCrcs=*/false), "106 =x; ");
   const Buffer wrapped = wrapper(7, 1, {message(0, 1, {})});
-  EXPECT_FALSE(record::convertMessages(wrapped, true, 1000));
-  EXPECT_TRUE(record::convertMessages(wrapped, false, 1000));
+  EXPECT_FALSE(record::convertMessages(wrapped, /*checkCrcs=*/true, 1000));
+  EXPECT_TRUE(record::convertMessages(wrapped, /*checkCrcs=*/false, 1000));
 }
 
 TEST_F(OldFormats, ADamagedWrapperIsReportedAndCanBeSkipped) {
@@ -115,14 +115,14 @@ TEST_F(OldFormats, ADamagedWrapperIsReportedAndCanBeSkipped) {
                                 wrapper(7, 1, {inner.slice(0, 30)}), wrapper(7, 1, {wrapper(1, 1, {inner})}),
                                 wrapper(7, 0, {message(8, 0, {})}), message(7, 1, inner, 4), message(7, 0, {}, 3)}) {
     const Buffer log = joined({damaged, fromHex(golden::kV0Gzip)});
-    EXPECT_THAT(read(log, 0, false), ::testing::HasSubstr("CORRUPT_MESSAGE"));
-    EXPECT_EQ(read(log, 8, false), kAll);
+    EXPECT_THAT(read(log, 0, /*checkCrcs=*/false), ::testing::HasSubstr("CORRUPT_MESSAGE"));
+    EXPECT_EQ(read(log, 8, /*checkCrcs=*/false), kAll);
   }
 }
 
 TEST_F(OldFormats, DecompressionIsBounded) {
   const Buffer large = wrapper(7, 1, {message(0, 1, std::vector<std::byte>(100'000))});
-  EXPECT_EQ(record::convertMessages(large, false, 99'000).error().code(), ErrorCode::MessageTooLarge);
+  EXPECT_EQ(record::convertMessages(large, /*checkCrcs=*/false, 99'000).error().code(), ErrorCode::MessageTooLarge);
 }
 
 }  // namespace

@@ -91,17 +91,18 @@ TEST(FetchedPartition, ReadsEveryCodec) {
 
 TEST(FetchedPartition, SkipsControlBatchesButAdvancesPosition) {
   auto fetched = FetchedPartition::fromRecords(
-      source(), joined({makeBatch({.count = 2, .transactionOf = 9}), makeMarker(2, 9, true)}));
+      source(), joined({makeBatch({.count = 2, .transactionOf = 9}), makeMarker(2, 9, /*commit=*/true)}));
   EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{0, 1}));
   EXPECT_TRUE(fetched->drained());
   EXPECT_EQ(fetched->position(), 3);
 }
 
 TEST(FetchedPartition, HidesAbortedTransactionsOnlyUnderReadCommitted) {
-  const Buffer log = joined({makeBatch({.baseOffset = 0, .count = 2, .transactionOf = 9}),
-                             makeBatch({.baseOffset = 2, .count = 2, .transactionOf = 8}), makeMarker(4, 9, false),
-                             makeBatch({.baseOffset = 5, .count = 1, .transactionOf = 9}), makeMarker(6, 9, true),
-                             makeMarker(7, 8, true)});
+  const Buffer log =
+      joined({makeBatch({.baseOffset = 0, .count = 2, .transactionOf = 9}),
+              makeBatch({.baseOffset = 2, .count = 2, .transactionOf = 8}), makeMarker(4, 9, /*commit=*/false),
+              makeBatch({.baseOffset = 5, .count = 1, .transactionOf = 9}), makeMarker(6, 9, /*commit=*/true),
+              makeMarker(7, 8, /*commit=*/true)});
   auto uncommitted = FetchedPartition::fromRecords(source(), log);
   EXPECT_EQ(offsetsOf(*uncommitted), (std::vector<std::int64_t>{0, 1, 2, 3, 5}));
   FetchedSource committed = source();

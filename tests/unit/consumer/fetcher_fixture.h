@@ -34,7 +34,7 @@ class FetcherTest : public ::testing::Test {
   void assign(const TopicPartitions& partitions) {
     ASSERT_TRUE(subscriptions_.assignByUser(partitions));
     for (const TopicPartition& partition : partitions)
-      subscriptions_.startAt(state(partition.partition), {0, {}, 3}, false);
+      subscriptions_.startAt(state(partition.partition), {0, {}, 3}, /*validate=*/false);
   }
   PartitionState& state(std::int32_t partition) {
     return *subscriptions_.partitions().edit(TopicPartition{"t", partition});

@@ -87,7 +87,7 @@ TEST_F(IdlePartitions, FullLookFindsAChangeWithoutAMark) {
 }
 
 TEST(IdleConsumer, TimerFindsAChangeWithoutAMarkWhileNoFetchIsInFlight) {
-  ConsumerFixture fixture{ConsumerSettings(), false};
+  ConsumerFixture fixture{ConsumerSettings(), /*group=*/false};
   fixture.broker.append(kT0, 2);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 0}));

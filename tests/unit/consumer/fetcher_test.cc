@@ -140,7 +140,7 @@ TEST_F(FetcherTest, QueuesOffsetOutOfRangeAfterBufferedRecords) {
   now_ += 1s;
   EXPECT_TRUE(plan().empty()) << "should not fetch until the position changes";
   subscriptions_.requestReset(state(0), {ResetPolicy::Kind::Earliest, {}});
-  subscriptions_.startAt(state(0), {10, {}, 3}, false);
+  subscriptions_.startAt(state(0), {10, {}, 3}, /*validate=*/false);
   EXPECT_EQ(plan().size(), 1U);
 }
 
@@ -303,7 +303,7 @@ TEST_F(FetcherTest, DefersFetchAheadWhileEarlierResponseIsBuffered) {
 
 TEST_F(FetcherTest, FetchesRecreatedTopicWithItsOwnEpoch) {
   assign({{"t", 0}});
-  subscriptions_.onLeaderChanged(state(0), 0, true);
+  subscriptions_.onLeaderChanged(state(0), 0, /*canValidate=*/true);
   EXPECT_EQ(plan().at(0).body.topics[0].partitions[0].currentLeaderEpoch, 0);
   EXPECT_TRUE(respond(1, {data(0, {}, ErrorCode::UnknownLeaderEpoch)})) << "should request metadata";
 }
@@ -453,7 +453,8 @@ TEST_F(FetcherTest, LeaderChangeDiscardsBothInFlightFetches) {
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));
   ASSERT_EQ(plan().size(), 1U);
   state(0).position.offsetEpoch = 3;
-  subscriptions_.onLeaderChanged(state(0), 9, true);  // the position needs validation; the log may be truncated
+  subscriptions_.onLeaderChanged(state(0), 9,
+                                 /*canValidate=*/true);  // the position needs validation; the log may be truncated
   respond(1, {data(0, batch(2))});
   respond(1, {data(0, batch(4))});
   EXPECT_TRUE(buffer_.empty());

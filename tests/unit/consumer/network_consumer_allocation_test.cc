@@ -22,7 +22,7 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   ConsumerSettings settings;
   settings.reset.kind = ResetPolicy::Kind::Earliest;
   settings.maxPollRecords = perPoll;
-  ConsumerFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, /*group=*/false);
   const TopicPartition partition{"t", 0};
   fixture.broker.logs[partition].push_back(makeBatch({.count = 5000, .codec = codec}));
   fixture.broker.ends[partition] = 5000;
@@ -61,7 +61,7 @@ std::size_t allocationsOfHeldFetch(int pausedTopics) {
   ConsumerSettings settings;
   settings.reset.kind = ResetPolicy::Kind::Earliest;
   settings.fetch.partitionMaxBytes = 1;
-  ConsumerFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, /*group=*/false);
   fixture.broker.append({"t", 0}, 2);
   TopicPartitions partitions;
   for (int i = 0; i < pausedTopics; ++i) {

@@ -11,7 +11,7 @@ using Offsets = std::vector<std::int64_t>;
 TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
   ConsumerSettings settings = earliest();
   settings.fetch.partitionMaxBytes = 10;
-  ConsumerFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, /*group=*/false);
   fixture.broker.append(kT0, 100);
   ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
   fixture.prefetch();  // the buffer is over its limit, so fetching pauses until it is read
@@ -21,7 +21,7 @@ TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
 }
 
 TEST(Assignment, FetchAfterResetUsesLeaderEpochNotRecordEpoch) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.metadata.setTopic("t", 1, ErrorCode::None, 9);
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.backend->assign({kT0}));
@@ -141,7 +141,7 @@ TEST(Assignment, AssignAutoCommitsReplacedPartitionsIfCommitIsDue) {
 
 /// Incremental fetch responses omit idle partitions, so they do not report the high watermark again.
 TEST(Assignment, ReportsLagOfIdlePartitionAfterReassignment) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 5U);

@@ -53,7 +53,7 @@ struct Deserialization : ::testing::Test {
   }
 
   std::shared_ptr<RejectingDeserializer> picky = std::make_shared<RejectingDeserializer>();
-  ConsumerFixture fixture{earliest(), false};
+  ConsumerFixture fixture{earliest(), /*group=*/false};
   Consumer<std::string, int> consumer;
 };
 

@@ -20,7 +20,7 @@ TEST(HeldResets, APartitionWaitsForTheCommitOfEachResetWhileOthersAreRead) {
   fixture.broker.append(kT1, 1);
   fixture.broker.committed[kT1] = {.offset = 0};
   ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
-  ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
   EXPECT_EQ(fixture.poll(), Offsets{0});
   fixture.broker.append(kT0, 1);
   fixture.expireFetches();
@@ -46,10 +46,10 @@ TEST(HeldResets, AResetFromBeforeTheLoopIsHeldUntilTheLoopEnds) {
   fixture.broker.append(kT0, 1);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.prefetch();
-  ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
   EXPECT_EQ(fixture.poll(), Offsets{});
   EXPECT_EQ(heldResets(fixture), (OffsetMap{{kT0, {.offset = 0}}}));
-  ASSERT_FALSE(fixture.backend->holdForTransactions(false));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/false));
   fixture.expireFetches();
   EXPECT_EQ(fixture.poll(), Offsets{0});
 }
@@ -57,7 +57,7 @@ TEST(HeldResets, AResetFromBeforeTheLoopIsHeldUntilTheLoopEnds) {
 TEST(HeldResets, AResetEndsAWaitingPoll) {
   ConsumerFixture fixture;
   ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
   fixture.clock.tick = 1s;
   const TimePoint begun = fixture.clock.now();
   detail::FetchedRecords out;

@@ -61,7 +61,7 @@ TEST(Laziness, PositionsAreLookedUpAfterTheListenerHasReturned) {
 }
 
 TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
   ASSERT_FALSE(fixture.backend->seekToEnd({}));
   fixture.run();
@@ -74,7 +74,7 @@ TEST(Laziness, PositionResolvesEverySeekToTheEndButDoesNotFetch) {
 }
 
 TEST(Laziness, AFailedLookupIsRepeatedOnlyByTheNextPoll) {
-  ConsumerFixture fixture({}, false);
+  ConsumerFixture fixture({}, /*group=*/false);
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_TRUE(fixture.poll().empty());
@@ -161,7 +161,7 @@ TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
-  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
   fixture.broker.committed.clear();
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   for (int polls = 0; polls < 3; ++polls) EXPECT_TRUE(fixture.poll().empty());
@@ -170,7 +170,7 @@ TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
 }
 
 TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
-  RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest, /*subscribes=*/true);
   fixture.isBusy = true;
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
@@ -178,7 +178,7 @@ TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
-  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
@@ -190,7 +190,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
-  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
@@ -240,7 +240,7 @@ TEST(NewTopicId, KeepsThePositionIfTheLastBatchIsStillThere) {
 }
 
 TEST(NewTopicId, KeepsThePositionAcrossARebalance) {
-  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
   ASSERT_FALSE(fixture.backend->commitSync({}, {}));
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
@@ -279,7 +279,7 @@ TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
 TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
   for (const bool seeksFirst : {true, false}) {
     RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
-    ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+    ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
     if (!seeksFirst) fixture.recreate();
     ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
     if (seeksFirst) fixture.recreate();
@@ -290,7 +290,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
 TEST(NewTopicId, AbortsOnlyTheTransactionThatWasOpenWhenItArrived) {
   for (const bool isDecided : {false, true}) {
     RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
-    ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+    ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
     ConsumerGroupMetadata member;
     EXPECT_FALSE(fixture.backend->groupMetadata(member));
     fixture.broker.silent = !isDecided;
@@ -339,7 +339,7 @@ TEST(NewTopicId, InAnotherClusterKeepsThePositionAndValidatesItLikeJava) {
 }
 
 TEST(StaleMetadata, ALowerEpochOfTheSameTopicStopsTheFetches) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.metadata.topicId_ = {0, 1};
   fixture.metadata.setTopic("t", 4);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
@@ -354,7 +354,7 @@ TEST(StaleMetadata, ALowerEpochOfTheSameTopicStopsTheFetches) {
 }
 
 TEST(Lag, ALateFetchResponseDoesNotLowerTheEnd) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.poll();
   fixture.clock.advance(1ms);

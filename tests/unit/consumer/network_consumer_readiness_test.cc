@@ -141,8 +141,8 @@ TEST(Readiness, UnsubscribingSignalsUntilAPollHasFailed) {
 
 TEST(Readiness, TheEarliestTimeoutOfTheWaitingPollsSignalsOnce) {
   LoopMember member;
-  member.pollAsync(true, 2s);
-  member.pollAsync(true, 9s);
+  member.pollAsync(/*reads=*/true, 2s);
+  member.pollAsync(/*reads=*/true, 9s);
   member.idle(1s, /*serves=*/false);
   EXPECT_FALSE(member.isReady());
   member.idle(1s, /*serves=*/false);
@@ -262,7 +262,8 @@ TEST(UnfinishedRecords, AResultThatNobodySawIsNotCommittedAndComesAgain) {
   EXPECT_EQ(member.broker.committed[kT0].offset, 0);
   const auto pollUnread = [&] {
     std::size_t count = 0;
-    for (int turn = 0; turn < 5 && count == 0; ++turn, member.expireFetches()) count = member.pollAsync(false);
+    for (int turn = 0; turn < 5 && count == 0; ++turn, member.expireFetches())
+      count = member.pollAsync(/*reads=*/false);
     return count;
   };
   EXPECT_EQ(pollUnread(), 2U);

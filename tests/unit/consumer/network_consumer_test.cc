@@ -20,7 +20,7 @@ ConsumerSettings withReset(ResetPolicy::Kind kind) {
 TEST(NetworkConsumer, StartsAssignedPartitionAccordingToResetPolicy) {
   for (const auto& [kind, expected] : std::vector<std::pair<ResetPolicy::Kind, Offsets>>{
            {ResetPolicy::Kind::Earliest, {0, 1, 2}}, {ResetPolicy::Kind::Latest, {}}}) {
-    ConsumerFixture fixture(withReset(kind), false);
+    ConsumerFixture fixture(withReset(kind), /*group=*/false);
     fixture.broker.append(kT0, 3);
     ASSERT_FALSE(fixture.backend->assign({kT0}));
     EXPECT_EQ(fixture.poll(), expected);
@@ -65,7 +65,7 @@ TEST(NetworkConsumer, EveryRequestUpToTheFirstFetchCarriesTheIsolationLevel) {
 }
 
 TEST(NetworkConsumer, PolicyNoneThrowsUntilTheApplicationSeeks) {
-  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   fixture.broker.append(kT0, 3);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::NoOffsetForPartition);
@@ -74,7 +74,7 @@ TEST(NetworkConsumer, PolicyNoneThrowsUntilTheApplicationSeeks) {
 }
 
 TEST(NetworkConsumer, SeekBeforePollClearsMissingOffsetError) {
-  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   fixture.broker.append(kT0, 3);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.isBusy = true;
@@ -87,7 +87,7 @@ TEST(NetworkConsumer, SeekBeforePollClearsMissingOffsetError) {
 TEST(NetworkConsumer, ReturnsAtMostMaxPollRecordsPerPoll) {
   ConsumerSettings settings = earliest();
   settings.maxPollRecords = 4;
-  ConsumerFixture fixture(settings, false);
+  ConsumerFixture fixture(settings, /*group=*/false);
   fixture.broker.append(kT0, 3);
   fixture.broker.append(kT0, 3);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
@@ -101,7 +101,7 @@ TEST(NetworkConsumer, MaxPollRecordsAppliesAcrossPartitions) {
   for (std::size_t limit = 1; limit <= 10; ++limit) {
     ConsumerSettings settings = earliest();
     settings.maxPollRecords = limit;
-    ConsumerFixture fixture(settings, false);
+    ConsumerFixture fixture(settings, /*group=*/false);
     for (const TopicPartition& partition : partitions) fixture.broker.append(partition, 3);
     ASSERT_FALSE(fixture.backend->assign(partitions));
     for (std::size_t read = 0; read < 9; read += limit)
@@ -110,7 +110,7 @@ TEST(NetworkConsumer, MaxPollRecordsAppliesAcrossPartitions) {
 }
 
 TEST(NetworkConsumer, IgnoresListOffsetsResponseForSupersededSeek) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_EQ(fixture.poll().size(), 5U);
@@ -130,7 +130,7 @@ TEST(NetworkConsumer, IgnoresListOffsetsResponseForSupersededSeek) {
 }
 
 TEST(NetworkConsumer, SeekDiscardsPrefetchedRecords) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.prefetch();
@@ -149,7 +149,7 @@ TEST(NetworkConsumer, SeekDiscardsPrefetchedRecords) {
 }
 
 TEST(NetworkConsumer, PausedPartitionKeepsFetchedRecords) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 2);
   fixture.broker.append({"t", 1}, 1);
   ASSERT_FALSE(fixture.backend->assign({kT0, {"t", 1}}));
@@ -163,7 +163,7 @@ TEST(NetworkConsumer, PausedPartitionKeepsFetchedRecords) {
 }
 
 TEST(NetworkConsumer, ResetsWhenTheOffsetIsOutOfRange) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 2);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 99}));
@@ -174,7 +174,7 @@ TEST(NetworkConsumer, ResetsWhenTheOffsetIsOutOfRange) {
 }
 
 TEST(NetworkConsumer, AnOffsetOutOfRangeIsFetchedAgainWithoutResetPolicy) {
-  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
   ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 99}));
@@ -193,7 +193,7 @@ TEST(NetworkConsumer, AnOffsetOutOfRangeIsFetchedAgainWithoutResetPolicy) {
 }
 
 TEST(NetworkConsumer, ReportsCorruptBatchAndContinuesAfterSeek) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 2);
   fixture.broker.append(kT0, 2);
   fixture.broker.append(kT0, 1);
@@ -211,7 +211,7 @@ TEST(NetworkConsumer, ReportsCorruptBatchAndContinuesAfterSeek) {
 }
 
 TEST(NetworkConsumer, RewindsToEpochEndOffsetAfterTruncation) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 5);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(fixture.poll().size(), 5U);
@@ -226,7 +226,7 @@ TEST(NetworkConsumer, RewindsToEpochEndOffsetAfterTruncation) {
 
 TEST(NetworkConsumer, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {
   for (const std::int64_t epochEnd : {4, 5, 6}) {
-    ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+    ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
     fixture.broker.append(kT0, 5);
     ASSERT_FALSE(fixture.backend->assign({kT0}));
     ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 0}));
@@ -239,7 +239,7 @@ TEST(NetworkConsumer, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) 
 }
 
 TEST(NetworkConsumer, DoesNotValidateAPositionWithoutTheLeadersEpoch) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.metadata.setTopic("t", 4, ErrorCode::None, -1);  // as with Kafka 2.3
   fixture.broker.append(kT0, 5);
   fixture.broker.epochEnd = 1;  // a former leader would not be fenced
@@ -557,7 +557,7 @@ TEST(NetworkConsumer, CommitSyncRetriesButCommitAsyncDoesNot) {
 }
 
 TEST(NetworkConsumer, GroupCallsFailWithoutGroupId) {
-  ConsumerFixture fixture({}, false);
+  ConsumerFixture fixture({}, /*group=*/false);
   EXPECT_EQ(fixture.backend->subscribe({"t"}, {}).code(), ErrorCode::InvalidGroupId);
   EXPECT_EQ(fixture.backend->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
   OffsetMap committed;
@@ -571,7 +571,7 @@ TEST(NetworkConsumer, OneExceptionNamesAllPartitionsWithoutAnOffset) {
 }
 
 TEST(NetworkConsumer, ATruncationSaysWhereTheLogDiverges) {
-  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), /*group=*/false);
   fixture.broker.append(kT0, 10);
   fixture.broker.epochEnd = 6;
   ASSERT_FALSE(fixture.backend->assign({kT0}));
@@ -587,7 +587,7 @@ TEST(NetworkConsumer, ATruncationSaysWhereTheLogDiverges) {
 }
 
 TEST(NetworkConsumer, ASeekWithANegativeEpochHasNoEpoch) {
-  ConsumerFixture fixture(withReset(ResetPolicy::Kind::Latest), false);
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::Latest), /*group=*/false);
   fixture.broker.append(kT0, 10);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_FALSE(fixture.backend->seek(kT0, {3, -1}));
@@ -595,7 +595,7 @@ TEST(NetworkConsumer, ASeekWithANegativeEpochHasNoEpoch) {
 }
 
 TEST(NetworkConsumer, ASeekToThePositionKeepsWhatWasFetched) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.append(kT0, 10);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.prefetch();
@@ -605,7 +605,7 @@ TEST(NetworkConsumer, ASeekToThePositionKeepsWhatWasFetched) {
 }
 
 TEST(NetworkConsumer, OnePollResetsAllPartitionsThatAreOutOfRangeEvenIfPaused) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   const TopicPartitions all{kT0, kT1, {"t", 2}};
   ASSERT_FALSE(fixture.backend->assign(all));
   for (const TopicPartition& partition : all) ASSERT_FALSE(fixture.backend->seek(partition, {99}));
@@ -617,7 +617,7 @@ TEST(NetworkConsumer, OnePollResetsAllPartitionsThatAreOutOfRangeEvenIfPaused) {
 }
 
 TEST(NetworkConsumer, AResetByDurationSkipsNoRecordThatArrivesBetweenItsLookups) {
-  ConsumerFixture fixture(withReset(ResetPolicy::Kind::ByDuration), false);
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::ByDuration), /*group=*/false);
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.poll();
@@ -630,7 +630,7 @@ TEST(NetworkConsumer, AResetByDurationSkipsNoRecordThatArrivesBetweenItsLookups)
 }
 
 TEST(NetworkConsumer, AnOffsetLookupRefreshesItsTopicAndOmitsAMissingOffset) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.broker.silent = true;
   fixture.broker.ends[kT1] = -1;
   std::size_t found = 0;
@@ -651,7 +651,7 @@ TEST(NetworkConsumer, ListingTopicsOmitsNoneThatHasAnError) {
 }
 
 TEST(NetworkConsumer, ASeekToThePositionStillCountsForARecreatedTopic) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   fixture.metadata.topicId_ = {0, 1};
   fixture.metadata.setTopic("t", 1);
   fixture.broker.append(kT0, 5);

@@ -49,7 +49,7 @@ TEST(NetworkConsumer, PendingWakeupInterruptsCallThatIsAnsweredAtOnce) {
 }
 
 TEST(NetworkConsumer, WakeupInterruptsCallThatIsAlreadyBlocked) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   std::thread other([&] { fixture.backend->wakeup(); });
   detail::FetchedRecords records;
@@ -58,7 +58,7 @@ TEST(NetworkConsumer, WakeupInterruptsCallThatIsAlreadyBlocked) {
 }
 
 TEST(NetworkConsumer, ListTopicsRetriesWhenResponseIsLost) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.clock.tick = 60ms;
   fixture.broker.allTopicsLost = 2;
@@ -68,7 +68,7 @@ TEST(NetworkConsumer, ListTopicsRetriesWhenResponseIsLost) {
 }
 
 TEST(NetworkConsumer, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.clock.tick = 60ms;
   fixture.broker.allTopicsLost = 1000;
@@ -80,7 +80,7 @@ TEST(NetworkConsumer, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
 }
 
 TEST(NetworkConsumer, WakeupInterruptsListTopicsBackoff) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
   fixture.broker.allTopicsLost = 1;
   std::thread other;
@@ -116,7 +116,7 @@ TEST(NetworkConsumer, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
 }
 
 TEST(NetworkConsumer, RejectsConcurrentCallFromSecondThread) {
-  ConsumerFixture fixture(earliest(), false);
+  ConsumerFixture fixture(earliest(), /*group=*/false);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   std::thread other([&] {
     detail::FetchedRecords records;
@@ -137,7 +137,7 @@ TEST(NetworkConsumer, RejectsConcurrentCallFromSecondThread) {
 }
 
 TEST(NetworkConsumer, LooksUpOffsetsAndPartitions) {
-  ConsumerFixture fixture({}, false);
+  ConsumerFixture fixture({}, /*group=*/false);
   fixture.broker.append(kT0, 7);
   std::map<TopicPartition, std::int64_t> offsets;
   ASSERT_FALSE(fixture.backend->beginningOffsets({kT0}, {}, offsets));

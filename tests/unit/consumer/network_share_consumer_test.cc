@@ -65,11 +65,11 @@ TEST_F(ShareConsumerTest, FreesSpareBuffersWhenOnlyEmptyResponsesArrive) {
 TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAsGaps) {
   start();
   assign({0});
-  respondToFetch(joined({makeBatch({.count = 5}), makeMarker(5, 7, true), makeBatch({.baseOffset = 8})}),
+  respondToFetch(joined({makeBatch({.count = 5}), makeMarker(5, 7, /*commit=*/true), makeBatch({.baseOffset = 8})}),
                  {{1, 1, 1}, {3, 3, 1}, {4, 9, 2}});
   EXPECT_EQ(poll(), "1 3 4(delivery 2) 8(delivery 2)");
   EXPECT_EQ(poll(), "");
-  EXPECT_EQ(respondToFetch(makeMarker(10, 7, true), {{10, 10, 1}}),
+  EXPECT_EQ(respondToFetch(makeMarker(10, 7, /*commit=*/true), {{10, 10, 1}}),
             "epoch 1, accept 1-1, accept 3-4, gap 5-7, accept 8-8, gap 9-9");
   EXPECT_EQ(poll(), "");
   EXPECT_EQ(respondToFetch(), "epoch 2, gap 10-10");
@@ -133,7 +133,7 @@ TEST_F(ShareConsumerTest, ABatchThatTheFetchSizeCutOffAfterAGapIsNoDamage) {
   start(Config().set("check.crcs", false));
   assign({0});
   const Buffer cut = makeBatch({.baseOffset = 9}).slice(0, 30);
-  respondToFetch(joined({makeMarker(0, 7, true), cut}), {{0, 0, 1}});
+  respondToFetch(joined({makeMarker(0, 7, /*commit=*/true), cut}), {{0, 0, 1}});
   ASSERT_EQ(poll(), "");
   const Buffer original = makeBatch({.baseOffset = 1});
   const Buffer compacted =
@@ -219,7 +219,7 @@ TEST_F(ShareConsumerTest, WithoutAModeAllBrokersGetAStrictPartOfTheLimit) {
 }
 
 TEST_F(ShareConsumerTest, WithoutAModeKafka41GetsJavasRequestAndTheOthersAtLeastOneRecord) {
-  network.setVersion(2, Fetch::kApiKey, 1);
+  network.setVersion(2, Fetch::kApiKey, /*version=*/1);
   EXPECT_EQ(limitsAtFiveBrokers(Config().set("max.poll.records", 3)),
             (Lines{"at most 1", "about 3", "at most 1", "at most 1", "at most 1"}));
 }

@@ -101,7 +101,7 @@ TEST(CooperativeRebalance, ReportsOnlyThePartitionsThatMoveAndRejoinsToHandThemO
 
 TEST(CooperativeRebalance, ATransactionalLoopGetsNoRecordsUntilItHasTheNewGeneration) {
   CooperativeMember member;
-  ASSERT_FALSE(member.backend->holdForTransactions(true));
+  ASSERT_FALSE(member.backend->holdForTransactions(/*holds=*/true));
   ASSERT_FALSE(member.backend->releaseResets(member.backend->heldResets()));
   EXPECT_EQ(member.beginRebalance(), Offsets{});
   member.answerJoin();
@@ -298,7 +298,8 @@ TEST(AssignmentMetadata, ChangesWithTheRacksOfAPartitionButNotWhenABrokerIsDown)
   const AssignmentMetadata layout(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/true);
   EXPECT_FALSE(layout.differsFrom(clusterWith({3, 1})));
   EXPECT_FALSE(layout.differsFrom(clusterWith({1, 2}, /*down=*/2)));
-  EXPECT_FALSE(AssignmentMetadata(clusterWith({1, 2}, /*down=*/2), {"t"}, true).differsFrom(clusterWith({1, 2})));
+  EXPECT_FALSE(AssignmentMetadata(clusterWith({1, 2}, /*down=*/2), {"t"}, /*watchesRacks=*/true)
+                   .differsFrom(clusterWith({1, 2})));
   EXPECT_TRUE(layout.differsFrom(clusterWith({2, 3})));
   EXPECT_FALSE(AssignmentMetadata(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/false).differsFrom(clusterWith({2, 3})));
 }

@@ -61,7 +61,8 @@ TEST_F(AclsControl, ARequestBeyondTheLimitChangesNothing) {
 TEST_F(AclsControl, ASubnetNeedsAMetadataVersionInWhichEveryNodeKnowsSubnets) {
   for (const auto& [level, expected] : {std::pair{31, ErrorCode::UnsupportedVersion}, {32, ErrorCode::None}}) {
     RecordList records;
-    ASSERT_TRUE(records.add(protocol::FeatureLevelRecord{"metadata.version", static_cast<std::int16_t>(level)}, 0));
+    ASSERT_TRUE(
+        records.add(protocol::FeatureLevelRecord{"metadata.version", static_cast<std::int16_t>(level)}, /*version=*/0));
     apply(records);
     EXPECT_EQ(create(0, 1, "10.0.0.0/8"), expected);
   }

@@ -21,7 +21,7 @@ class BrokerSessionsTest : public testing::Test {
       ++offset;
     }
     image_ = builder.finish(1).image;
-    sessions_.renew(broker(), false, now_);
+    sessions_.renew(broker(), /*isLocal=*/false, now_);
   }
   [[nodiscard]] const image::BrokerImage& broker() const { return *image_->broker(2); }
   /// Advances to the next deadline, and returns how many brokers are due.
@@ -47,15 +47,15 @@ TEST_F(BrokerSessionsTest, FencingIsDueUntilTheMetadataShowsIt) {
 
 TEST_F(BrokerSessionsTest, AHeartbeatMakesAFencingObsolete) {
   sessions_.end(broker(), "its port refuses connections", now_);
-  EXPECT_FALSE(sessions_.holdsId(broker(), false, now_));
-  sessions_.renew(broker(), false, now_);
+  EXPECT_FALSE(sessions_.holdsId(broker(), /*hasSameAddress=*/false, now_));
+  sessions_.renew(broker(), /*isLocal=*/false, now_);
   EXPECT_TRUE(sessions_.takeDue(*image_, now_ + 8s).empty());
 }
 
 TEST_F(BrokerSessionsTest, OnlyARestartAtTheSameAddressGetsTheIdOfABrieflySilentBroker) {
-  EXPECT_TRUE(sessions_.holdsId(broker(), true, now_ + 100ms));
-  EXPECT_FALSE(sessions_.holdsId(broker(), true, now_ + 1s));
-  EXPECT_TRUE(sessions_.holdsId(broker(), false, now_ + 8s));
+  EXPECT_TRUE(sessions_.holdsId(broker(), /*hasSameAddress=*/true, now_ + 100ms));
+  EXPECT_FALSE(sessions_.holdsId(broker(), /*hasSameAddress=*/true, now_ + 1s));
+  EXPECT_TRUE(sessions_.holdsId(broker(), /*hasSameAddress=*/false, now_ + 8s));
 }
 
 }  // namespace

@@ -42,8 +42,8 @@ class ConfigsControl : public ClusterTest {
   /// Stores a broker's setting without any check, as an older version might have.
   void store(const std::string& broker, const std::string& key, const std::string& value) {
     RecordList records;
-    ASSERT_TRUE(
-        records.add(protocol::ConfigRecord{.resourceType = 4, .resourceName = broker, .name = key, .value = value}, 0));
+    ASSERT_TRUE(records.add(
+        protocol::ConfigRecord{.resourceType = 4, .resourceName = broker, .name = key, .value = value}, /*version=*/0));
     apply(records);
   }
   EffectiveConfig effective(const char* key) {
@@ -127,7 +127,7 @@ TEST_F(ConfigsControl, NamesAKeyOfTheFileThatTheMetadataOverrides) {
 
 TEST_F(ConfigsControl, SaysThatKafkasTokensAreNotEnforced) {
   RecordList records;
-  ASSERT_TRUE(records.add(protocol::DelegationTokenRecord(), 0));
+  ASSERT_TRUE(records.add(protocol::DelegationTokenRecord(), /*version=*/0));
   apply(records);
   warnAboutIgnoredMetadata(log_, *image_);
   ASSERT_EQ(warnings_.size(), 1U);

@@ -348,8 +348,8 @@ TEST_F(QuorumControllerTest, RejectsABrokerThatDoesNotSupportAFinalizedFeatureLe
 
 TEST_F(QuorumControllerTest, AbortsATransactionThatAnEarlierLeaderLeftOpen) {
   RecordList open;
-  ASSERT_TRUE(open.add(protocol::BeginTransactionRecord(), 0) &&
-              open.add(protocol::TopicRecord{"half", Uuid{1, 1}}, 0));
+  ASSERT_TRUE(open.add(protocol::BeginTransactionRecord(), /*version=*/0) &&
+              open.add(protocol::TopicRecord{"half", Uuid{1, 1}}, /*version=*/0));
   ASSERT_TRUE(raft_->append(open.values()));
   reopen();
   create("orders");

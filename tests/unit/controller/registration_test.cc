@@ -24,7 +24,7 @@ class Registration : public testing::Test {
     protocol::TopicRecord topic;
     topic.name = "t";
     topic.topicId = Uuid{1, 1};
-    EXPECT_TRUE(records.add(topic, 0));
+    EXPECT_TRUE(records.add(topic, /*version=*/0));
     for (std::int32_t p = 0; p < 2; ++p) {
       protocol::PartitionRecord partition;
       partition.partitionId = p;
@@ -33,7 +33,7 @@ class Registration : public testing::Test {
       partition.isr = partition.replicas;
       partition.leader = 1;
       partition.directories.resize(partition.replicas.size());
-      EXPECT_TRUE(records.add(partition, 2));
+      EXPECT_TRUE(records.add(partition, /*version=*/2));
     }
     apply(records);
   }

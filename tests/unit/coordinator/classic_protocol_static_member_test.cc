@@ -77,7 +77,7 @@ TEST_F(StaticMember, FencesItsPreviousInstance) {
   request.generationIdOrMemberEpoch = before.generation;
   request.topics.emplace_back();
   request.topics.back().partitions.emplace_back();
-  EXPECT_EQ(commitError(commit(request, 8)), ErrorCode::FencedInstanceId);
+  EXPECT_EQ(commitError(commit(request, /*version=*/8)), ErrorCode::FencedInstanceId);
   EXPECT_EQ(heartbeat(again->memberId, again->generationId, "i"), ErrorCode::None);
 }
 

@@ -133,10 +133,10 @@ TEST_F(Coordinator, ValidatesGroupIdSessionTimeoutAndProtocolCount) {
   lead();
   EXPECT_EQ(join("").errorCode, ErrorCode::InvalidGroupId);
   EXPECT_EQ(heartbeat(""), ErrorCode::InvalidGroupId);
-  EXPECT_EQ(join("g", 3, 5'999).errorCode, ErrorCode::InvalidSessionTimeout);
-  EXPECT_EQ(join("g", 3, 1'800'001).errorCode, ErrorCode::InvalidSessionTimeout);
-  EXPECT_EQ(join("g", 3, 1'800'000).errorCode, ErrorCode::None);
-  EXPECT_EQ(join("h", 3, 10'000, config_.maxProtocols + 1).errorCode, ErrorCode::InconsistentGroupProtocol);
+  EXPECT_EQ(join("g", /*version=*/3, 5'999).errorCode, ErrorCode::InvalidSessionTimeout);
+  EXPECT_EQ(join("g", /*version=*/3, 1'800'001).errorCode, ErrorCode::InvalidSessionTimeout);
+  EXPECT_EQ(join("g", /*version=*/3, 1'800'000).errorCode, ErrorCode::None);
+  EXPECT_EQ(join("h", /*version=*/3, 10'000, config_.maxProtocols + 1).errorCode, ErrorCode::InconsistentGroupProtocol);
   EXPECT_EQ(commit(""), ErrorCode::None);
 }
 

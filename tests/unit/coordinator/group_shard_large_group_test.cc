@@ -64,7 +64,7 @@ TEST_F(LargeGroup, ManyGroupsAreLoadedAndExpiredIncrementally) {
     request.topics.emplace_back();
     request.topics.back().name = "t";
     request.topics.back().partitions.emplace_back();
-    ASSERT_EQ(commitError(commit(request, 9)), ErrorCode::None);
+    ASSERT_EQ(commitError(commit(request, /*version=*/9)), ErrorCode::None);
   }
   runtime_->resign();
   runtime_->elect();

@@ -14,7 +14,7 @@ using PartitionNumbers = std::vector<std::int32_t>;
 
 std::string assignmentOf(const PartitionNumbers& partitions, std::optional<Buffer> userData = {}) {
   const protocol::ConsumerProtocolAssignment assignment{{{"t", partitions}}, std::move(userData)};
-  return std::string(protocol::encodeVersioned(assignment, 3)->text());
+  return std::string(protocol::encodeVersioned(assignment, /*version=*/3)->text());
 }
 
 class Migration : public ConsumerFixture {
@@ -31,7 +31,8 @@ class Migration : public ConsumerFixture {
   Call<JoinGroupResponse> startJoin(const ClassicConsumer& member) {
     const std::string metadata(
         protocol::encodeVersioned(
-            protocol::ConsumerProtocolSubscription{.topics = {"t"}, .ownedPartitions = {{"t", member.claimed}}}, 3)
+            protocol::ConsumerProtocolSubscription{.topics = {"t"}, .ownedPartitions = {{"t", member.claimed}}},
+            /*version=*/3)
             ->text());
     return joinRetryingWithMemberId(
         {.memberId = member.id, .instance = member.instance, .protocols = {{"range", metadata}, {"sticky", metadata}}});
@@ -212,7 +213,8 @@ TEST_F(Migration, ADowngradeByAJoinWithOtherTopicsKeepsTheGeneration) {
   memberA_.instance = "y";
   sendHeartbeat(memberA_);
   converge({&dynamicClassic_}, {&memberA_});
-  const std::string metadata(protocol::encodeVersioned(protocol::ConsumerProtocolSubscription{{"other"}}, 3)->text());
+  const std::string metadata(
+      protocol::encodeVersioned(protocol::ConsumerProtocolSubscription{{"other"}}, /*version=*/3)->text());
   joinRetryingWithMemberId({.instance = "y", .protocols = {{"range", metadata}}});
   EXPECT_EQ(heartbeat(dynamicClassic_.id, dynamicClassic_.generation), ErrorCode::RebalanceInProgress)
       << "the dynamic member must not lose its partitions";

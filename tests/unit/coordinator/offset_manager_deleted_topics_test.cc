@@ -42,7 +42,7 @@ class DeletedTopics : public GroupFixture {
     if (topicId != 0) request.topics.back().topicId = TestTopics::idOf(topicId);
     request.topics.back().partitions.emplace_back();
     request.topics.back().partitions.back().committedOffset = offset;
-    EXPECT_EQ(commitError(commit(request, 9)), ErrorCode::None);
+    EXPECT_EQ(commitError(commit(request, /*version=*/9)), ErrorCode::None);
   }
   [[nodiscard]] bool isStored() const { return runtime_->shard().offsets().find("g", "t", 0) != nullptr; }
 
@@ -168,7 +168,7 @@ TEST_F(DeletedTopics, OffsetsOfThousandsOfGroupsAreDeletedIncrementally) {
     request.topics.back().name = "t";
     request.topics.back().topicId = TestTopics::idOf(1);
     request.topics.back().partitions.emplace_back();
-    ASSERT_EQ(commitError(commit(request, 9)), ErrorCode::None);
+    ASSERT_EQ(commitError(commit(request, /*version=*/9)), ErrorCode::None);
   }
   writer_.maxBytes = 10'000;
   const std::size_t before = writer_.appends;

@@ -102,7 +102,7 @@ TEST_F(Offsets, OversizedMetadataIsRejectedPerPartition) {
   for (int i = 0; i < 2048; ++i)
     request.topics.back().partitions[2].committedMetadata =
         request.topics.back().partitions[2].committedMetadata.value_or("") + "\xF0\x9F\x98\x80";
-  const auto call = commit(request, 9);
+  const auto call = commit(request, /*version=*/9);
   EXPECT_EQ(call->topics.front().partitions[0].errorCode, ErrorCode::OffsetMetadataTooLarge);
   EXPECT_EQ(call->topics.front().partitions[1].errorCode, ErrorCode::None);
   EXPECT_EQ(call->topics.front().partitions[2].errorCode, ErrorCode::None);
@@ -110,7 +110,7 @@ TEST_F(Offsets, OversizedMetadataIsRejectedPerPartition) {
 
 TEST_F(Offsets, CommitTooLargeForABatchIsRejectedEntirely) {
   writer_.maxBytes = 200;
-  EXPECT_EQ(commitError(commit("", -1, 5, 9, std::string(300, 'x'))), ErrorCode::UnknownServerError);
+  EXPECT_EQ(commitError(commit("", -1, 5, /*version=*/9, std::string(300, 'x'))), ErrorCode::UnknownServerError);
   EXPECT_EQ(fetchOffset(), -1);
   EXPECT_EQ(group(), nullptr);
 }
@@ -245,7 +245,7 @@ TEST_F(Offsets, PerCommitRetentionSurvivesARestart) {
   request.topics.back().name = "t";
   request.topics.back().partitions.emplace_back();
   request.topics.back().partitions.back().committedOffset = 5;
-  EXPECT_EQ(commitError(commit(request, 2)), ErrorCode::None);
+  EXPECT_EQ(commitError(commit(request, /*version=*/2)), ErrorCode::None);
   restart();
   EXPECT_EQ(fetchOffset(), 5);
   advance(10min);
@@ -260,7 +260,7 @@ TEST_F(Offsets, NeverExpireWithUnlimitedRetention) {
   request.topics.back().name = "t";
   request.topics.back().partitions.emplace_back();
   request.topics.back().partitions.back().committedOffset = 5;
-  EXPECT_EQ(commitError(commit(request, 2)), ErrorCode::None);
+  EXPECT_EQ(commitError(commit(request, /*version=*/2)), ErrorCode::None);
   advance(10min);
   EXPECT_EQ(fetchOffset(), 5);
 }
@@ -268,10 +268,10 @@ TEST_F(Offsets, NeverExpireWithUnlimitedRetention) {
 // --- describe, list, delete ------------------------------------------------------------------------------------------
 
 TEST_F(Offsets, DescribeReturnsMemberMetadataOnlyForAStableGroup) {
-  EXPECT_EQ(describe("none", 6).errorCode, ErrorCode::GroupIdNotFound);
-  EXPECT_EQ(describe("none", 6).errorMessage, "Group none not found.");
-  EXPECT_EQ(describe("none", 5).errorCode, ErrorCode::None);
-  EXPECT_EQ(describe("none", 5).groupState, "Dead");
+  EXPECT_EQ(describe("none", /*version=*/6).errorCode, ErrorCode::GroupIdNotFound);
+  EXPECT_EQ(describe("none", /*version=*/6).errorMessage, "Group none not found.");
+  EXPECT_EQ(describe("none", /*version=*/5).errorCode, ErrorCode::None);
+  EXPECT_EQ(describe("none", /*version=*/5).groupState, "Dead");
   const auto joined = joinRetryingWithMemberId({});
   EXPECT_EQ(describe().groupState, "CompletingRebalance");
   EXPECT_EQ(describe().protocolData, "");
@@ -296,7 +296,7 @@ TEST_F(Offsets, ListFiltersByStateAndTypeIgnoringCase) {
   request.groupId = "h";
   request.topics.emplace_back();
   request.topics.back().partitions.emplace_back();
-  commit(request, 9);
+  commit(request, /*version=*/9);
   EXPECT_EQ(list(), (std::vector<std::string>{"g:consumer:Stable:classic", "h::Empty:classic"}));
   EXPECT_EQ(list({"stable"}), std::vector<std::string>{"g:consumer:Stable:classic"});
   EXPECT_EQ(list({"EMPTY", "Dead"}), std::vector<std::string>{"h::Empty:classic"});

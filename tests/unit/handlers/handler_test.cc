@@ -64,7 +64,7 @@ class HandlerTest : public testing::Test {
   static Buffer body() {
     protocol::HeartbeatRequest request;
     request.groupId = "g";
-    return protocol::encodeToBuffer(request, 3).value();
+    return protocol::encodeToBuffer(request, /*version=*/3).value();
   }
   std::shared_ptr<RecordingTarget> target_ = std::make_shared<RecordingTarget>();
   server::RequestContext request_;
@@ -139,7 +139,7 @@ TEST(HandlerTable, IsSortedByKeyWithEachApiOnce) {
 }
 
 TEST(HandlerTable, MatchesTheApiVersionsResponse) {
-  const auto response = server::apiVersions(handlerTable(), image::ClusterImage(), 4);
+  const auto response = server::apiVersions(handlerTable(), image::ClusterImage(), /*version=*/4);
   ASSERT_EQ(response.apiKeys.size(), handlerTable().entries.size());
   for (const auto& key : response.apiKeys) {
     const protocol::Versions versions =
@@ -151,8 +151,9 @@ TEST(HandlerTable, MatchesTheApiVersionsResponse) {
 
 TEST(HandlerTable, ReportsFeaturesWithAMinimumOfZeroToNewClientsOnly) {
   const image::ClusterImage image;
-  EXPECT_EQ(server::apiVersions(handlerTable(), image, 3).supportedFeatures.size(), 1U);
-  EXPECT_EQ(server::apiVersions(handlerTable(), image, 4).supportedFeatures.size(), image::kSupportedFeatures.size());
+  EXPECT_EQ(server::apiVersions(handlerTable(), image, /*version=*/3).supportedFeatures.size(), 1U);
+  EXPECT_EQ(server::apiVersions(handlerTable(), image, /*version=*/4).supportedFeatures.size(),
+            image::kSupportedFeatures.size());
 }
 
 }  // namespace

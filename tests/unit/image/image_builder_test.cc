@@ -276,7 +276,7 @@ TEST_F(ImageBuilderTest, RejectsADamagedLog) {
   protocol::BrokerRegistrationChangeRecord unknown;
   unknown.brokerId = 8;
   EXPECT_FALSE(replay(builder, unknown));
-  const auto cut = protocol::encodeMetadata(topic("cut", Uuid{4, 4}), 0).value();
+  const auto cut = protocol::encodeMetadata(topic("cut", Uuid{4, 4}), /*version=*/0).value();
   for (std::size_t length = 0; length < cut.size(); ++length) {
     EXPECT_FALSE(builder.replay(cut.slice(0, length), 99)) << length;
   }

@@ -16,7 +16,8 @@ using testing::SizeIs;
 /// Runs one pass on this thread, whether or not it is due.
 Status runPass(PartitionLog& log, std::int64_t nowMillis = kNow, const Cleaner::Options& options = {}) {
   KLAMM_TRY(log.flush());
-  Cleaner cleaner(log.planCleaning(log.dirtySection(nowMillis).endOffset, true, nowMillis), options);
+  Cleaner cleaner(log.planCleaning(log.dirtySection(nowMillis).endOffset, /*isFullyReplicated=*/true, nowMillis),
+                  options);
   while (!cleaner.isFinished()) {
     KLAMM_TRY(cleaner.step());
     if (auto group = cleaner.takeGroup()) KLAMM_TRY(log.beginSwap(*std::move(group)));
@@ -79,7 +80,7 @@ TEST_F(Compaction, KeepsTheNewestValueOfEachKeyWithEveryCodec) {
 TEST_F(Compaction, AbortedValueHidesNothing) {
   write("k=1");
   write("k=2", inTransaction(7));
-  store(log(), marker(7, false));
+  store(log(), marker(7, /*isCommit=*/false));
   roll();
   write("k=3", inTransaction(8));
   EXPECT_EQ(cleanAfter(0), "0:k=1 2:abort 3:k=3 4:z=z");
@@ -90,9 +91,9 @@ TEST_F(Compaction, AnUncommittedMarkerDecidesNothingAfterARestart) {
   write("k=1");
   write("k=2", inTransaction(7));
   roll();
-  store(log(), marker(7, true));
+  store(log(), marker(7, /*isCommit=*/true));
   ASSERT_TRUE(log().close());
-  LogUnderTest restarted(disk_, compacted(), true);
+  LogUnderTest restarted(disk_, compacted(), /*clean=*/true);
   restarted->setHighWatermark(2);
   EXPECT_FALSE(restarted->dirtySection(kNow).isDue);
   restarted->setHighWatermark(3);
@@ -107,8 +108,8 @@ TEST_F(Compaction, MarkerOutlivesData) {
   write("a=1", inTransaction(7));
   write("b=1", inTransaction(8));
   roll();
-  store(log(), marker(7, false));
-  store(log(), marker(8, true));
+  store(log(), marker(7, /*isCommit=*/false));
+  store(log(), marker(8, /*isCommit=*/true));
   roll();
   log().expireProducers(0);
   log().expireProducers(INT32_MAX);
@@ -122,7 +123,7 @@ TEST_F(Compaction, MarkerOutlivesData) {
 
 TEST_F(Compaction, AnEmptyBatchKeepsItsMarker) {
   write("a=1", inTransaction(7));
-  store(log(), marker(7, false, 0));
+  store(log(), marker(7, /*isCommit=*/false, 0));
   cleanAfter(0);
   cleanAfter(5000);
   EXPECT_EQ(cleanAfter(10'000), "0:empty 1:abort 4:z=z");
@@ -136,7 +137,7 @@ TEST_F(Compaction, ARebuiltProducerStateHasNoTransactionWhoseMarkerIsGone) {
   ASSERT_TRUE(log().producers().takeSnapshot());  // as at a clean shutdown; it lists the transaction as open
   write("b=1");
   roll();  // so does this one
-  store(log(), marker(7, false));
+  store(log(), marker(7, /*isCommit=*/false));
   for (const std::int64_t after : {0, 5000, 10'000}) cleanAfter(after);
   ASSERT_TRUE(log().truncateTo(3));
   EXPECT_EQ(log().lastStableOffset(), log().logEndOffset());
@@ -146,7 +147,7 @@ TEST_F(Compaction, MapFillsMidSegment) {
   write("a=1 a=2");
   write("a=3 b=~");
   store(log(), keyed("b=1", inTransaction(7)), 0, 1000);
-  store(log(), marker(7, false));
+  store(log(), marker(7, /*isCommit=*/false));
   const Cleaner::Options oneKey{.mapBytes = 0};
   EXPECT_EQ(cleanAfter(0, oneKey), "2:a=3 3:b=~ 1004:b=1 1005:abort 1006:z=z");
   EXPECT_THAT(aborted(), SizeIs(1));
@@ -161,8 +162,8 @@ TEST_F(Compaction, LastBatchOfProducer) {
   store(log(), last);
   write("c=1", inTransaction(8));  // a coordinator always writes sequence 0
   write("c=2", inTransaction(8));
-  store(log(), marker(8, true, 0));
-  store(log(), marker(9, false, 5));
+  store(log(), marker(8, /*isCommit=*/true, 0));
+  store(log(), marker(9, /*isCommit=*/false, 5));
   write("a=3 b=3 c=3");
   cleanAfter(0);
   EXPECT_EQ(cleanAfter(5000), "1:empty 4:empty 5:commit 6:empty 7:a=3 8:b=3 9:c=3 11:z=z");
@@ -177,12 +178,12 @@ TEST_F(Compaction, LastBatchOfLog) {
   write("a=1");
   store(log(), keyed("b=1", inTransaction(7)), 1);
   store(log(), keyed("a=2"), 1);
-  store(log(), marker(7, false), 1);
+  store(log(), marker(7, /*isCommit=*/false), 1);
   roll();
   log().expireProducers(0);
   log().expireProducers(INT32_MAX);
   for (const std::int64_t after : {0, 5000, 10'000}) {
-    CleaningPlan plan = log().planCleaning(4, true, kNow + after);
+    CleaningPlan plan = log().planCleaning(4, /*isFullyReplicated=*/true, kNow + after);
     plan.firstDirtyOffset = after == 0 ? 0 : 4;
     Cleaner cleaner(std::move(plan), {});
     while (!cleaner.isFinished()) ASSERT_TRUE(cleaner.step());
@@ -265,7 +266,7 @@ void writeGrowingSegments(PartitionLog& log) {
   config.segmentBytes = 1200;
   log.setConfig(config);
   store(log, keyed("old=1", inTransaction(7)));
-  store(log, marker(7, false));
+  store(log, marker(7, /*isCommit=*/false));
   for (int i = 0; i < 4; ++i) {
     std::string text;
     for (int key = 0; key < 18; ++key) text += fmt::format("{}.{}=~ ", i, key);
@@ -299,7 +300,8 @@ void expectConsistent(PartitionLog& log, FaultyDisk& disk) {
     EXPECT_EQ(*base, next);
     record::BatchReader reader(Buffer::copyOf(*disk.peek(inDirectory(name))));
     while (const auto batch = reader.next().value()) {
-      EXPECT_EQ(log.read(batch->header().lastOffset(), 1, INT64_MAX, true).value().records.buffer(), batch->bytes());
+      EXPECT_EQ(log.read(batch->header().lastOffset(), 1, INT64_MAX, /*minOneMessage=*/true).value().records.buffer(),
+                batch->bytes());
       next = batch->header().nextOffset();
     }
   }

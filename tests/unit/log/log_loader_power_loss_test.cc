@@ -92,9 +92,9 @@ TEST(Recovery, KeepsRecordsAppendedAfterAFailedSegmentRoll) {
   config.segmentBytes = 600;
   const LogUnderTest log(disk, config);
   ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
-  disk.failTruncates(true);
+  disk.failTruncates(/*fail=*/true);
   ASSERT_TRUE(log.append(batchOf({.records = 2, .valueBytes = 200})).error) << "this batch needs a new segment";
-  disk.failTruncates(false);
+  disk.failTruncates(/*fail=*/false);
   ASSERT_EQ(log.append(batchOf({.records = 1})).baseOffset, 5) << "this batch should fit in the old segment";
   MemoryDisk killed(disk);
   const LogUnderTest again(killed, config);
@@ -189,7 +189,7 @@ TEST(Recovery, APowerLossDuringSegmentDeletionKeepsRecordsFromTheLogStartOffset)
   ASSERT_GE(segments.size(), 6U);
   ASSERT_TRUE(disk.remove(segments[2]));  // only this segment's deletion survived the power loss
   disk.flipBit(segments[1], 800);
-  const LogUnderTest again(disk, config, false, 0, 60);
+  const LogUnderTest again(disk, config, /*clean=*/false, 0, 60);
   EXPECT_EQ(again->logEndOffset(), 100);
   EXPECT_THAT(again.records(60), SizeIs(40));
 }

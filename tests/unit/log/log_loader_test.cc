@@ -36,7 +36,7 @@ TEST(Restart, RestoresTheSameLogAfterACleanStop) {
     ASSERT_TRUE(log->close());
   }
   const auto files = disk.contents();
-  const LogUnderTest again(disk, smallSegments(), true);
+  const LogUnderTest again(disk, smallSegments(), /*clean=*/true);
   EXPECT_EQ(describe(again), before);
   EXPECT_EQ(again->recoveryPoint(), 100);
   EXPECT_EQ(disk.contents(), files) << "opening a clean log should not change any file";
@@ -76,7 +76,7 @@ TEST(Restart, IndexFilesHoldOnlyWholeEntriesAfterACleanStop) {
 
 TEST(Recovery, DoesNotReuseOffsetsAfterAllSegmentsWereDeleted) {
   MemoryDisk disk;
-  const LogUnderTest log(disk, {}, false, 40);
+  const LogUnderTest log(disk, {}, /*clean=*/false, 40);
   EXPECT_EQ(log->logStartOffset(), 40);
   EXPECT_EQ(log.append(batchOf({.records = 1})).baseOffset, 40);
 }
@@ -142,11 +142,11 @@ TEST(Recovery, ChecksOnlyTheDataPastTheRecoveryPoint) {
   ASSERT_GT(log->segmentCount(), 2U);
   MemoryDisk killed(disk);
   killed.flipBit(inDirectory(kLog0), 8 * 100);
-  const LogUnderTest trusting(killed, smallSegments(), false, 90);
+  const LogUnderTest trusting(killed, smallSegments(), /*clean=*/false, 90);
   EXPECT_EQ(trusting->logEndOffset(), 100);
   MemoryDisk killedToo(disk);
   killedToo.flipBit(inDirectory(kLog0), 8 * 100);
-  const LogUnderTest checking(killedToo, smallSegments(), false, 0);
+  const LogUnderTest checking(killedToo, smallSegments(), /*clean=*/false, 0);
   EXPECT_EQ(checking->logEndOffset(), 0) << "damage in the first batch should truncate the whole log";
   EXPECT_EQ(checking->segmentCount(), 1U);
   EXPECT_THAT(checking->leaderEpochs().entries(), IsEmpty());
@@ -197,7 +197,7 @@ TEST(Recovery, RebuildsMissingIndexes) {
     if (!path.ends_with("index")) continue;
     ASSERT_TRUE(without.remove(path).has_value());
   }
-  const LogUnderTest again(without, smallSegments(), true);
+  const LogUnderTest again(without, smallSegments(), /*clean=*/true);
   EXPECT_EQ((*again->offsetForTimestamp(kNow + 52))->offset, 27);
   for (int offset = 0; offset < 100; ++offset) ASSERT_FALSE(again.read(offset, 1).empty());
   ASSERT_TRUE(again->close());
@@ -216,7 +216,7 @@ TEST(Recovery, ADamagedIndexNeverLeadsToWrongRecords) {
     for (std::size_t bit = 0; bit < bits; ++bit) {
       MemoryDisk damaged(disk);
       damaged.flipBit(inDirectory(name), bit);
-      const LogUnderTest again(damaged, smallSegments(), true);
+      const LogUnderTest again(damaged, smallSegments(), /*clean=*/true);
       for (int offset = 0; offset < 100; offset += 3) {
         const auto header = record::BatchHeader::parse(again.read(offset, 1));
         ASSERT_TRUE(header) << name << " bit " << bit << " offset " << offset;
@@ -227,7 +227,7 @@ TEST(Recovery, ADamagedIndexNeverLeadsToWrongRecords) {
     for (std::size_t size = 0; size < disk.bytes(inDirectory(name)).size(); ++size) {
       MemoryDisk cut(disk);
       cut.bytes(inDirectory(name)).resize(size);
-      const LogUnderTest again(cut, smallSegments(), true);
+      const LogUnderTest again(cut, smallSegments(), /*clean=*/true);
       ASSERT_EQ(again.records(), again.records(0));
       ASSERT_THAT(again.records(), SizeIs(100));
     }
@@ -257,7 +257,7 @@ TEST(Recovery, DropsLeaderEpochsOutsideTheLog) {
   // The checkpoint reached the disk, but the records of epochs 3 and 4 did not.
   ASSERT_TRUE(disk.replace(inDirectory("leader-epoch-checkpoint"), asBytes("0\n4\n1 0\n2 5\n3 10\n4 15\n")));
   constexpr std::int64_t kLogStartOffset = 7;
-  const LogUnderTest again(disk, {}, false, 0, kLogStartOffset);
+  const LogUnderTest again(disk, {}, /*clean=*/false, 0, kLogStartOffset);
   EXPECT_EQ(again->leaderEpochs().text(), "0\n1\n2 7\n");
 }
 
@@ -285,14 +285,14 @@ TEST(Recovery, ADamagedCheckpointOrSnapshotIsRebuiltFromTheRecords) {
   for (const char* text : {"", "1\n", "0\n2\n0 0\n", "0\n1\n0 x\n", "0\n2\n5 3\n4 9\n", "\xff\xfe garbage"}) {
     MemoryDisk damaged(disk);
     damaged.put(inDirectory("leader-epoch-checkpoint"), text);
-    const LogUnderTest again(damaged, smallSegments(), true);
+    const LogUnderTest again(damaged, smallSegments(), /*clean=*/true);
     EXPECT_EQ(describe(again), before) << text;
   }
   for (const std::string& path : disk.paths()) {
     if (!path.ends_with(".snapshot")) continue;
     MemoryDisk damaged(disk);
     damaged.flipBit(path, 8 * (disk.bytes(path).size() - 1));
-    const LogUnderTest again(damaged, smallSegments(), true);
+    const LogUnderTest again(damaged, smallSegments(), /*clean=*/true);
     EXPECT_TRUE(again.append(idempotent(77, 0, 95, 5)).duplicate) << path;
   }
 }
@@ -320,7 +320,7 @@ TEST(Recovery, DetectsRetriesOfInFlightBatchesAfterACleanStop) {
       for (int i = 0; i < records; ++i) ASSERT_FALSE(log.append(idempotent(5 + i % 2, 0, 3 * (i / 2), 3)).error);
       ASSERT_TRUE(log->close());
     }
-    const LogUnderTest again(disk, smallSegments(), true);
+    const LogUnderTest again(disk, smallSegments(), /*clean=*/true);
     for (int i = records - 8; i < records; ++i) {
       const AppendResult retry = again.append(idempotent(5 + i % 2, 0, 3 * (i / 2), 3));
       EXPECT_TRUE(retry.duplicate) << i;
@@ -340,7 +340,7 @@ TEST(Recovery, OpensACleanlyClosedLogDespiteADamagedBatchHeader) {
   }
   constexpr std::size_t kMagic = 16;
   disk.flipBit(inDirectory(kLog0), 8 * kMagic);
-  const LogUnderTest again(disk, smallSegments(), true);
+  const LogUnderTest again(disk, smallSegments(), /*clean=*/true);
   ASSERT_NE(again.log, nullptr);
   EXPECT_EQ(again->logEndOffset(), 300);
   EXPECT_TRUE(again.append(idempotent(5, 0, 297, 3)).duplicate)
@@ -356,7 +356,7 @@ TEST(Recovery, AProducerSnapshotTakesPrecedenceOverEarlierBatches) {
     ASSERT_FALSE(log.append(idempotent(5, 1, 0, 3)).error);
     ASSERT_TRUE(log->close());
   }
-  const LogUnderTest again(disk, {}, true);
+  const LogUnderTest again(disk, {}, /*clean=*/true);
   EXPECT_EQ(again.append(idempotent(5, 0, 6, 3)).error.code(), ErrorCode::InvalidProducerEpoch);
   EXPECT_TRUE(again.append(idempotent(5, 1, 0, 3)).duplicate);
 }
@@ -387,7 +387,7 @@ TEST(Recovery, RemovesLeftoverFilesAndOrphanedIndexes) {
   disk.put(inDirectory("00000000000000000000.log.deleted"), "x");
   disk.put(inDirectory("00000000000000000000.log.cleaned"), "x");
   disk.put(inDirectory("notes.txt"), "somebody's");
-  const LogUnderTest again(disk, {}, true);
+  const LogUnderTest again(disk, {}, /*clean=*/true);
   EXPECT_FALSE(disk.has(inDirectory("00000000000000000099.index")));
   EXPECT_FALSE(disk.has(inDirectory("00000000000000000000.log.deleted")));
   EXPECT_TRUE(disk.has(inDirectory("notes.txt"))) << "unrelated files should be kept";
@@ -403,7 +403,7 @@ TEST(Recovery, ASwapFileIsKeptWhenItIsTheOnlyCopy) {
   }
   MemoryDisk only(disk);
   ASSERT_TRUE(only.rename(inDirectory(kLog0), inDirectory(std::string(kLog0) + ".swap")));
-  const LogUnderTest kept(only, {}, true);
+  const LogUnderTest kept(only, {}, /*clean=*/true);
   EXPECT_THAT(kept.records(), SizeIs(5));
   disk.put(inDirectory(std::string(kLog0) + ".swap"), "half a segment");
   const auto before = disk.contents();
@@ -449,7 +449,7 @@ TEST(Recovery, AFlippedBitInTheTopicIdIsNotMistakenForAnotherTopic) {
   for (std::size_t bit = 0; bit < 8 * right.size(); ++bit) {
     MemoryDisk damaged(disk);
     damaged.flipBit(inDirectory("partition.metadata"), bit);
-    const LogUnderTest again(damaged, {}, false, 5);
+    const LogUnderTest again(damaged, {}, /*clean=*/false, 5);
     ASSERT_NE(again.log, nullptr) << bit;
     ASSERT_EQ(again->logEndOffset(), 5);
   }
@@ -462,7 +462,7 @@ TEST(Recovery, ALogEndingBelowItsStartOffsetResumesAtTheStartOffsetAndKeepsItsRe
     ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
   }
   const auto records = disk.bytes(inDirectory(kLog0));
-  const LogUnderTest again(disk, {}, false, 0, 50);
+  const LogUnderTest again(disk, {}, /*clean=*/false, 0, 50);
   EXPECT_EQ(again->logStartOffset(), 50);
   EXPECT_EQ(again->logEndOffset(), 50);
   EXPECT_EQ(again.append(batchOf({})).baseOffset, 50);
@@ -479,7 +479,7 @@ TEST(Recovery, IgnoresDamageInSegmentsBelowTheLogStartOffset) {
   std::fill(deleted.begin() + static_cast<std::ptrdiff_t>(deleted.size() / 2), deleted.end(), std::byte{0});
   for (const char* lost : {kIndex0, kTimeIndex0}) ASSERT_TRUE(disk.remove(inDirectory(lost)));
   ASSERT_TRUE(disk.remove(inDirectory("leader-epoch-checkpoint")));
-  const LogUnderTest log(disk, smallSegments(), false, 0, 60);
+  const LogUnderTest log(disk, smallSegments(), /*clean=*/false, 0, 60);
   ASSERT_TRUE(log->hasSegmentsBelow(60));
   for (const std::int64_t timestamp : {std::int64_t{0}, kNow + 20, kNow + 130}) {
     const auto found = log->offsetForTimestamp(timestamp);
@@ -504,7 +504,7 @@ TEST(Recovery, EmptyAndZeroedIndexesAreRebuilt) {
         std::fill(bytes.begin(), bytes.end(), std::byte{0});
       else
         bytes.clear();
-      const LogUnderTest again(damaged, smallSegments(), true);
+      const LogUnderTest again(damaged, smallSegments(), /*clean=*/true);
       EXPECT_EQ((*again->offsetForTimestamp(kNow + 12))->offset, 7) << name << zeroed;
       ASSERT_TRUE(again->close());
       EXPECT_EQ(damaged.bytes(inDirectory(name)), disk.bytes(inDirectory(name))) << name << zeroed;

@@ -182,13 +182,13 @@ TEST_F(LogManagerTest, RetriesAFailedDirectoryRemoval) {
       *LogManager::open({.disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get()});
   ASSERT_TRUE(manager->beginUse());
   ASSERT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
-  disk.refuseToOpen(true);  // too many files are open
+  disk.refuseToOpen(/*refuse=*/true);  // too many files are open
   (void)manager->remove({"orders", 0}, worker_);
   const auto isLeft = [&] {
     const auto names = disk.names("/data");
     return std::any_of(names.begin(), names.end(), [](const std::string& name) { return name.ends_with("-delete"); });
   };
-  disk.refuseToOpen(false);
+  disk.refuseToOpen(/*refuse=*/false);
   manager->housekeep(worker_);
   EXPECT_FALSE(isLeft());
 }
@@ -386,7 +386,7 @@ TEST_F(LogManagerTest, NeverCreatesAPartitionInTwoDirectories) {
     const auto manager =
         LogManager::open({.disk = &disk, .directories = {"/a", "/b"}, .clock = &clock_, .random = random_.get()});
     ASSERT_TRUE(manager);
-    disk.refuseToOpen(true);
+    disk.refuseToOpen(/*refuse=*/true);
     disk.failCall(klamm::test::DiskCall::Read, "/a/orders-0", after);
     ASSERT_FALSE((*manager)->openLog({"orders", 0}, kTopicId, {}));
     disk.heal();

@@ -59,10 +59,10 @@ TEST(Damage, RecordsAppendedAfterADamagedLastBatchAreReadable) {
     damaged.flipBit(inDirectory(kLog0), bit);
     std::int64_t end = 0;
     {
-      const LogUnderTest again(damaged, {}, true, 20);
+      const LogUnderTest again(damaged, {}, /*clean=*/true, 20);
       ASSERT_FALSE(again.append(batchOf({.records = 5})).error);
       end = again->logEndOffset();
-      const auto read = again->read(end - 5, 1U << 20, end, true);
+      const auto read = again->read(end - 5, 1U << 20, end, /*minOneMessage=*/true);
       ASSERT_TRUE(read) << bit;
       EXPECT_EQ(record::BatchHeader::parse(read->records.buffer().view())->baseOffset, end - 5) << bit;
     }
@@ -80,7 +80,7 @@ TEST(Damage, ALastBatchWithAnOffsetBelowItsSegmentIsTruncated) {
     ASSERT_TRUE(log->close());
   }
   disk.bytes(inDirectory(segmentFileName(16, ".log")))[7] = {};  // offset 16 becomes 0
-  const LogUnderTest again(disk, {}, true, 21);
+  const LogUnderTest again(disk, {}, /*clean=*/true, 21);
   EXPECT_EQ(again.append(batchOf({.records = 5})).baseOffset, 16) << "the intact records should keep their offsets";
   EXPECT_EQ(again.records().size(), 21U);
 }
@@ -108,9 +108,10 @@ TEST(Damage, ACompleteButDamagedMetadataBatchIsNeverTruncated) {
   for (int i = 0; i < 2; ++i) ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
   disk.flipBit(inDirectory(kLog0), disk.bytes(inDirectory(kLog0)).size() * 8 - 3);
   const auto before = disk.contents();
-  EXPECT_FALSE(openAfterKill(disk, true));
+  EXPECT_FALSE(openAfterKill(disk, /*isMetadata=*/true));
   EXPECT_EQ(disk.contents(), before);
-  EXPECT_EQ((*openAfterKill(disk, false))->logEndOffset(), 5) << "an ordinary log should drop its damaged tail";
+  EXPECT_EQ((*openAfterKill(disk, /*isMetadata=*/false))->logEndOffset(), 5)
+      << "an ordinary log should drop its damaged tail";
 }
 
 TEST(Damage, AReadErrorIsNotDamage) {

@@ -59,8 +59,8 @@ TEST(PartitionLog, ReadsFromTheBatchThatHoldsTheOffset) {
   EXPECT_EQ(firstOffset(log.read(5, 1)), 5);
   EXPECT_EQ(firstOffset(log.read(49, 1)), 45);
   EXPECT_TRUE(log.read(50, 1 << 20).empty());
-  EXPECT_EQ(log->read(51, 1, 50, true).error().code(), ErrorCode::OffsetOutOfRange);
-  EXPECT_EQ(log->read(-1, 1, 50, true).error().code(), ErrorCode::OffsetOutOfRange);
+  EXPECT_EQ(log->read(51, 1, 50, /*minOneMessage=*/true).error().code(), ErrorCode::OffsetOutOfRange);
+  EXPECT_EQ(log->read(-1, 1, 50, /*minOneMessage=*/true).error().code(), ErrorCode::OffsetOutOfRange);
 }
 
 TEST(PartitionLog, ReturnsTheFirstBatchEvenIfItExceedsTheLimit) {
@@ -69,12 +69,12 @@ TEST(PartitionLog, ReturnsTheFirstBatchEvenIfItExceedsTheLimit) {
   const Buffer batch = batchOf({.records = 100});
   ASSERT_FALSE(log.append(batch).error);
   ASSERT_FALSE(log.append(batch).error);
-  EXPECT_EQ(log.read(0, 10, true).size(), batch.size());
-  EXPECT_TRUE(log.read(0, 10, false).empty());
-  EXPECT_TRUE(log->read(0, 10, log->logEndOffset(), false)->isLimited);
-  EXPECT_FALSE(log->read(0, 2 * batch.size(), log->logEndOffset(), false)->isLimited);
-  EXPECT_EQ(log.read(0, batch.size() + 10, true).size(), batch.size());
-  EXPECT_TRUE(log.read(0, 0, false).empty());
+  EXPECT_EQ(log.read(0, 10, /*minOne=*/true).size(), batch.size());
+  EXPECT_TRUE(log.read(0, 10, /*minOne=*/false).empty());
+  EXPECT_TRUE(log->read(0, 10, log->logEndOffset(), /*minOneMessage=*/false)->isLimited);
+  EXPECT_FALSE(log->read(0, 2 * batch.size(), log->logEndOffset(), /*minOneMessage=*/false)->isLimited);
+  EXPECT_EQ(log.read(0, batch.size() + 10, /*minOne=*/true).size(), batch.size());
+  EXPECT_TRUE(log.read(0, 0, /*minOne=*/false).empty());
 }
 
 TEST(PartitionLog, OmitsABatchThatWouldBeCutOff) {
@@ -89,7 +89,7 @@ TEST(PartitionLog, OmitsABatchThatWouldBeCutOff) {
   EXPECT_EQ(log.read(0, three + small.size() + 1).size(), three + small.size());
   EXPECT_EQ(log.read(0, three + 2 * small.size() + large.size() - 1).size(), three + 2 * small.size())
       << "must also find batches that have no index entry";
-  EXPECT_TRUE(log.read(0, large.size() - 1, false).empty()) << "no complete batch fits in the limit";
+  EXPECT_TRUE(log.read(0, large.size() - 1, /*minOne=*/false).empty()) << "no complete batch fits in the limit";
 }
 
 TEST(PartitionLog, ReadsOnlyBelowTheGivenMaximumOffset) {
@@ -97,7 +97,9 @@ TEST(PartitionLog, ReadsOnlyBelowTheGivenMaximumOffset) {
   const LogUnderTest log(disk);
   const Buffer batch = batchOf({.records = 10});
   for (int i = 0; i < 3; ++i) ASSERT_FALSE(log.append(batch).error);
-  const auto upTo = [&](std::int64_t offset) { return log->read(0, 1 << 20, offset, true)->records.size(); };
+  const auto upTo = [&](std::int64_t offset) {
+    return log->read(0, 1 << 20, offset, /*minOneMessage=*/true)->records.size();
+  };
   EXPECT_EQ(upTo(30), 3 * batch.size());
   EXPECT_EQ(upTo(20), 2 * batch.size());
   EXPECT_EQ(upTo(10), batch.size());
@@ -284,7 +286,7 @@ TEST(PartitionLog, DeletesWholeSegmentsBelowItsStartAndHidesTheRest) {
   EXPECT_EQ(log->segmentCount(), 4U) << "segments stay until the new log start is checkpointed";
   ASSERT_TRUE(log->dropSegmentsBelow(35));
   EXPECT_EQ(log->segmentCount(), 3U);
-  EXPECT_EQ(log->read(34, 100, 100, true).error().code(), ErrorCode::OffsetOutOfRange);
+  EXPECT_EQ(log->read(34, 100, 100, /*minOneMessage=*/true).error().code(), ErrorCode::OffsetOutOfRange);
   EXPECT_EQ(firstOffset(log.read(35, 1)), 30);
   EXPECT_EQ((*log->offsetForTimestamp(0))->offset, 35);
   const auto deleted = log->takeDeletedFiles();
@@ -350,10 +352,10 @@ TEST(PartitionLog, GoesOfflineWhenAFailedWriteCannotBeUndone) {
   const Buffer batch = batchOf({.records = 10});
   ASSERT_FALSE(log.append(batch).error);
   disk.setSpace(30);
-  disk.failTruncates(true);
+  disk.failTruncates(/*fail=*/true);
   EXPECT_EQ(log.append(batch).error.code(), ErrorCode::KafkaStorageError);
   disk.setSpace(std::nullopt);
-  disk.failTruncates(false);
+  disk.failTruncates(/*fail=*/false);
   EXPECT_EQ(log.append(batch).error.code(), ErrorCode::KafkaStorageError)
       << "nothing may be appended after a partial batch";
   EXPECT_FALSE(log->close());

@@ -55,11 +55,11 @@ class LogTransactions : public testing::Test {
 };
 
 TEST_F(LogTransactions, ALateBatchFromThePreviousTransactionIsRejected) {
-  const std::uint64_t guard = verify(7, 5, 0, true);
+  const std::uint64_t guard = verify(7, 5, 0, /*isV2=*/true);
   EXPECT_EQ(append(7, 5, 1, guard), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(append(7, 5, 0, guard), ErrorCode::None);
-  EXPECT_EQ(mark({7, 6, true}, true), ErrorCode::None);
-  EXPECT_EQ(append(7, 6, 0, verify(7, 6, 0, true)), ErrorCode::None);
+  EXPECT_EQ(mark({7, 6, true}, /*isV2=*/true), ErrorCode::None);
+  EXPECT_EQ(append(7, 6, 0, verify(7, 6, 0, /*isV2=*/true)), ErrorCode::None);
   EXPECT_EQ(append(7, 5, 1, guard), ErrorCode::InvalidProducerEpoch);
 }
 
@@ -69,8 +69,8 @@ TEST_F(LogTransactions, AMarkerInvalidatesAVerificationUnlessItIsForTheNextEpoch
   EXPECT_EQ(mark({7, 0, false}), ErrorCode::None);
   verify(7, 0);
   EXPECT_EQ(append(7, 0, 0, voided), ErrorCode::InvalidTxnState);
-  const std::uint64_t early = verify(7, 1, 0, true);
-  EXPECT_EQ(mark({7, 1, true}, true), ErrorCode::None);
+  const std::uint64_t early = verify(7, 1, 0, /*isV2=*/true);
+  EXPECT_EQ(mark({7, 1, true}, /*isV2=*/true), ErrorCode::None);
   EXPECT_EQ(append(7, 1, 0, early), ErrorCode::None);
 }
 
@@ -83,15 +83,15 @@ TEST_F(LogTransactions, ABatchCannotOvertakeOneWhoseVerificationFailed) {
 
 TEST_F(LogTransactions, StaleMarkersAreRejected) {
   write(7);
-  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, true),
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, /*isV2=*/true),
             ErrorCode::None);
-  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, true),
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, /*isV2=*/true),
             ErrorCode::None);
   open();
-  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 3}, true),
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 3}, /*isV2=*/true),
             ErrorCode::TransactionCoordinatorFenced);
   EXPECT_EQ(append(7, 1, 0, verify(7, 1)), ErrorCode::None);
-  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, true),
+  EXPECT_EQ(mark({.producerId = 7, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 4}, /*isV2=*/true),
             ErrorCode::InvalidProducerEpoch);
 }
 
@@ -128,7 +128,7 @@ TEST_F(LogTransactions, AnAbortIsFoundFromAnEarlierSegment) {
 }
 
 TEST_F(LogTransactions, AV1MarkerInvalidatesAV2Verification) {
-  const std::uint64_t guard = verify(7, 0, 0, true);
+  const std::uint64_t guard = verify(7, 0, 0, /*isV2=*/true);
   mark({7, 0, false});
   EXPECT_EQ(append(7, 0, 0, guard), ErrorCode::InvalidTxnState);
 }
@@ -136,7 +136,7 @@ TEST_F(LogTransactions, AV1MarkerInvalidatesAV2Verification) {
 TEST_F(LogTransactions, AProducerContinuesAfterItsRecordsWereDeletedAndTheBrokerCrashed) {
   write(1);
   mark({1, 0, true});
-  log_ = LogUnderTest(disk_, smallSegments(), false, 0, 1).log;
+  log_ = LogUnderTest(disk_, smallSegments(), /*clean=*/false, 0, 1).log;
   EXPECT_EQ(append(1, 0, 1, verify(1, 0, 1)), ErrorCode::None);
 }
 
@@ -149,7 +149,7 @@ TEST_F(LogTransactions, RemovedOrEmptiedIndexesAreRebuilt) {
       if (path.ends_with(".txnindex")) disk_.put(path, "");
       if (path.ends_with("index") && isRemoved) (void)disk_.remove(path);
     }
-    open(true);
+    open(/*clean=*/true);
     EXPECT_EQ(abortedAt(0).size(), 1U);
   }
 }
@@ -186,7 +186,7 @@ class RandomLogTransactions : public LogTransactions {
     } else if (choice < 27) {
       ASSERT_TRUE(log_->close());
       synced_ = disk_.contents();
-      open(true);
+      open(/*clean=*/true);
     } else {
       crash(random);
     }
@@ -199,7 +199,7 @@ class RandomLogTransactions : public LogTransactions {
       disk_.bytes(path) = synced_[path];
       if (random.below(4) == 0) disk_.put(path, std::string(1 + random.below(70), '\0'));
     }
-    open(false, log_->recoveryPoint());
+    open(/*clean=*/false, log_->recoveryPoint());
   }
 
   void compare() {

@@ -476,7 +476,7 @@ TEST(OutputQueue, SendsSmallFileRangesInOneWrite) {
   chain.add(FileRange{file, 98, 2});
   OutputQueue queue;
   queue.push(std::move(chain));
-  ASSERT_TRUE(queue.writeTo(writer.descriptor(), 1 << 20, true));
+  ASSERT_TRUE(queue.writeTo(writer.descriptor(), 1 << 20, /*files=*/true));
   std::string message(100, '\0');
   message.resize(static_cast<std::size_t>(::recv(reader.descriptor(), message.data(), message.size(), 0)));
   EXPECT_EQ(message, "head345-89");

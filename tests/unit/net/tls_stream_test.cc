@@ -68,7 +68,7 @@ class TlsStreamTest : public testing::Test {
          ++round) {
       client.continueHandshake();
       ASSERT_TRUE(stream_->read(client.serverSocket(), reader_));
-      ASSERT_TRUE(stream_->write(client.serverSocket(), queue_, 1 << 20, true));
+      ASSERT_TRUE(stream_->write(client.serverSocket(), queue_, 1 << 20, /*files=*/true));
       client.takeResponse();
     }
     ASSERT_TRUE(stream_->engine().established());
@@ -77,7 +77,7 @@ class TlsStreamTest : public testing::Test {
   Status turn(int socket) {
     const auto taken = stream_->read(socket, reader_);
     if (!taken) return fail(taken.error());
-    const auto written = stream_->write(socket, queue_, 1 << 20, true);
+    const auto written = stream_->write(socket, queue_, 1 << 20, /*files=*/true);
     return written ? Status() : fail(written.error());
   }
 

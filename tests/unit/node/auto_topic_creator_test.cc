@@ -69,7 +69,7 @@ class ImplicitCreation : public NodeRequests {
 
   /// Returns the replication factor of the coordinator's topic, or 0 if it cannot be created.
   std::size_t replicasFor(std::int8_t keyType) {
-    const auto kept = serve(protocol::FindCoordinatorRequest{.key = "key", .keyType = keyType}, 3);
+    const auto kept = serve(protocol::FindCoordinatorRequest{.key = "key", .keyType = keyType}, /*version=*/3);
     loop_.advance(Millis(100));
     EXPECT_EQ(kept->responses, 1);
     const auto* topic = node_->context().image->topic(keyType == kGroup ? "__consumer_offsets" : "__transaction_state");
@@ -96,7 +96,7 @@ TEST_F(ImplicitCreation, AnExplicitReplicationFactorIsNeverLoweredAndTheLogSaysW
 TEST_F(ImplicitCreation, TheDefaultFallsToOneReplicaOnlyIfNoBrokerCanJoin) {
   restart({});
   EXPECT_EQ(replicasFor(kTransaction), 1U);
-  restart({}, true);
+  restart({}, /*hasControllerListener=*/true);
   EXPECT_EQ(replicasFor(kGroup), 0U);
   registerBroker(2);
   EXPECT_EQ(replicasFor(kGroup), 2U);
@@ -108,9 +108,9 @@ TEST_F(ImplicitCreation, RequestsWaitForAStalledControllerForASecondWhileTheWork
   protocol::MetadataRequest lookUp;
   lookUp.topics.emplace().emplace_back().name = "missing";
   const protocol::InitProducerIdRequest init{.transactionalId = std::nullopt};
-  const auto metadata = serve(lookUp, 4);
-  const auto coordinator = serve(protocol::FindCoordinatorRequest{.key = "key"}, 3);
-  const auto producer = serve(init, 4);
+  const auto metadata = serve(lookUp, /*version=*/4);
+  const auto coordinator = serve(protocol::FindCoordinatorRequest{.key = "key"}, /*version=*/3);
+  const auto producer = serve(init, /*version=*/4);
   loop_.advance(Millis(900));
   EXPECT_EQ(metadata->responses + coordinator->responses + producer->responses, 0);
   loop_.advance(Millis(101));
@@ -118,13 +118,13 @@ TEST_F(ImplicitCreation, RequestsWaitForAStalledControllerForASecondWhileTheWork
   EXPECT_EQ(metadata->response.topics.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
   EXPECT_EQ(coordinator->response.errorCode, ErrorCode::CoordinatorNotAvailable);
   EXPECT_EQ(producer->response.errorCode, ErrorCode::CoordinatorLoadInProgress);
-  EXPECT_EQ(serve(lookUp, 4)->responses, 1) << "a retry should not wait for the same creation again";
+  EXPECT_EQ(serve(lookUp, /*version=*/4)->responses, 1) << "a retry should not wait for the same creation again";
 
   worker_.release();
   loop_.advance(Millis(100));
   EXPECT_NE(node_->context().image->topic("missing"), nullptr);
   EXPECT_NE(node_->context().image->topic("__consumer_offsets"), nullptr);
-  EXPECT_EQ(responseTo(init, 4).producerId, 0);
+  EXPECT_EQ(responseTo(init, /*version=*/4).producerId, 0);
   EXPECT_EQ(metadata->responses + coordinator->responses + producer->responses, 3);
 }
 

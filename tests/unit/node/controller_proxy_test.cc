@@ -135,7 +135,7 @@ TEST_F(ControllerProxyTest, RetriesAnElectionWhoseVersionHasErrorsOnlyForPartiti
         done(std::move(response));
       }};
   proxy_->forward(origin, Request{.timeoutMs = 1000}, [this](const Request::Response& response) {
-    EXPECT_TRUE(protocol::encodeToBuffer(response, 0));
+    EXPECT_TRUE(protocol::encodeToBuffer(response, /*version=*/0));
     result_ = response.replicaElectionResults.at(0).partitionResult.at(0).errorCode;
   });
   EXPECT_EQ(result_, std::nullopt);
@@ -162,7 +162,8 @@ TEST_F(ControllerProxyTest, ResendsAnEnvelopeUntilTheControllerIsActive) {
   connection.respond(connection.takeRequest(), protocol::EnvelopeResponse{.errorCode = ErrorCode::NotController});
   loop_.advance(50ms);
   const protocol::RequestFrame sent = connection.takeRequest();
-  const auto inner = server::unwrapRequest({}, protocol::decode<protocol::EnvelopeRequest>(sent.body, 0).value());
+  const auto inner =
+      server::unwrapRequest({}, protocol::decode<protocol::EnvelopeRequest>(sent.body, /*version=*/0).value());
   EXPECT_EQ(inner.value().context.principal, client_.principal);
   EXPECT_EQ(inner->context.remote.host, "0:0:0:0:0:0:0:1");
   EXPECT_EQ(inner->context.clientId, "shop");

@@ -101,12 +101,12 @@ TEST(NodeWithTooManyOpenFiles, SurvivesATemporaryFailureToSyncTheMetadataLog) {
   node.worker.hold = true;
   // The record goes to a new segment, whose file name must be synced.
   EXPECT_EQ(node.create("second"), ErrorCode::RequestTimedOut);
-  disk.refuseToOpen(true);
+  disk.refuseToOpen(/*refuse=*/true);
   node.worker.release();
   node.advance(std::chrono::seconds(10));
   EXPECT_FALSE(node.failure);
   EXPECT_LT(node.end("second"), 0) << "the topic should not be committed yet";
-  disk.refuseToOpen(false);
+  disk.refuseToOpen(/*refuse=*/false);
   node.advance(std::chrono::seconds(3));
   EXPECT_EQ(node.end("second"), 0);
   EXPECT_EQ(node.create("third"), ErrorCode::None);

@@ -53,10 +53,10 @@ class LargeRequests : public NodeRequests {
     create.topics.push_back({.name = name, .numPartitions = partitions, .replicationFactor = 1});
     remove.timeoutMs = 60'000;
     create.timeoutMs = 60'000;
-    const auto removed = serve(remove, 6);
+    const auto removed = serve(remove, /*version=*/6);
     while (removed->responses == 0 && loop_.runOne()) {
     }
-    const auto created = serve(create, 7);
+    const auto created = serve(create, /*version=*/7);
     while (created->responses == 0 && loop_.runOne()) {
     }
     ASSERT_EQ(created->responses, 1);
@@ -94,9 +94,9 @@ TEST_F(LargeRequests, SlicesRequestsWithManyPartitions) {
     records.topics[0].partitions.emplace_back().partitionIndex = i;
     epochs.topics[0].partitions.emplace_back().partition = i;
   }
-  EXPECT_EQ(expectSlices(offsets, 7).topics.at(0).partitions.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(records, 2).topics.at(0).partitions.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(epochs, 4).topics.at(0).partitions.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(offsets, /*version=*/7).topics.at(0).partitions.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(records, /*version=*/2).topics.at(0).partitions.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(epochs, /*version=*/4).topics.at(0).partitions.size(), std::size_t{kMany});
 }
 
 TEST_F(LargeRequests, SlicesProduceAndFetch) {
@@ -114,8 +114,8 @@ TEST_F(LargeRequests, SlicesProduceAndFetch) {
     partition.partition = i;
     partition.partitionMaxBytes = 1000;
   }
-  EXPECT_EQ(expectSlices(produce, 9).responses.at(0).partitionResponses.size(), std::size_t{kMany});
-  const auto fetched = expectSlices(fetch, 11);
+  EXPECT_EQ(expectSlices(produce, /*version=*/9).responses.at(0).partitionResponses.size(), std::size_t{kMany});
+  const auto fetched = expectSlices(fetch, /*version=*/11);
   ASSERT_EQ(fetched.responses.at(0).partitions.size(), std::size_t{kMany});
   EXPECT_EQ(fetched.responses[0].partitions[2].errorCode, ErrorCode::None);
   EXPECT_EQ(fetched.responses[0].partitions[3].errorCode, ErrorCode::UnknownTopicOrPartition);
@@ -134,19 +134,19 @@ TEST_F(LargeRequests, SlicesOffsetCommitAndOffsetDelete) {
     commit.topics.back().partitions.emplace_back();
     remove.topics.back().partitions.emplace_back();
   }
-  const auto committed = expectSlices(commit, 7);
+  const auto committed = expectSlices(commit, /*version=*/7);
   ASSERT_EQ(committed.topics.size(), std::size_t{kMany});
   for (int i = 0; i < kMany; ++i) {
     const auto& partitions = committed.topics[static_cast<std::size_t>(i)].partitions;
     ASSERT_EQ(partitions.size(), 1U);
     EXPECT_EQ(partitions[0].errorCode == ErrorCode::UnknownTopicOrPartition, i % 2 == 1);
   }
-  (void)expectSlices(remove, 0);
+  (void)expectSlices(remove, /*version=*/0);
   protocol::OffsetCommitRequest oneTopic;
   oneTopic.groupId = "g";
   oneTopic.topics.emplace_back().name = "t";
   oneTopic.topics[0].partitions.resize(12'000);
-  const auto inBatches = expectSlices(oneTopic, 7);
+  const auto inBatches = expectSlices(oneTopic, /*version=*/7);
   ASSERT_EQ(inBatches.topics.size(), 1U);
   EXPECT_EQ(inBatches.topics[0].partitions.size(), 12'000U);
 }
@@ -163,11 +163,11 @@ TEST_F(LargeRequests, SlicesTransactionRequests) {
   const protocol::AddPartitionsToTxnRequest add{.v3AndBelowTopics = {{"t", indexes}}};
   const protocol::WriteTxnMarkersRequest mark{.markers = {{.topics = {{"t", indexes}}}}};
   const protocol::DescribeProducersRequest producers{.topics = {{"t", indexes}}};
-  EXPECT_EQ(expectSlices(add, 3).resultsByTopicV3AndBelow.at(0).resultsByPartition.size(), indexes.size());
-  EXPECT_EQ(expectSlices(mark, 1).markers.at(0).topics.at(0).partitions.size(), indexes.size());
-  EXPECT_EQ(expectSlices(commit, 5).topics.at(0).partitions.size(), indexes.size());
-  EXPECT_EQ(expectSlices(producers, 0).topics.at(0).partitions.size(), indexes.size());
-  EXPECT_EQ(expectSlices(describe, 0).transactionStates.size(), indexes.size());
+  EXPECT_EQ(expectSlices(add, /*version=*/3).resultsByTopicV3AndBelow.at(0).resultsByPartition.size(), indexes.size());
+  EXPECT_EQ(expectSlices(mark, /*version=*/1).markers.at(0).topics.at(0).partitions.size(), indexes.size());
+  EXPECT_EQ(expectSlices(commit, /*version=*/5).topics.at(0).partitions.size(), indexes.size());
+  EXPECT_EQ(expectSlices(producers, /*version=*/0).topics.at(0).partitions.size(), indexes.size());
+  EXPECT_EQ(expectSlices(describe, /*version=*/0).transactionStates.size(), indexes.size());
 }
 
 TEST_F(LargeRequests, SlicesRequestsWithManyTopicsGroupsOrResources) {
@@ -187,12 +187,12 @@ TEST_F(LargeRequests, SlicesRequestsWithManyTopicsGroupsOrResources) {
     altered.resources.push_back({.resourceType = 2, .resourceName = nameOf(i)});
     incremental.resources.push_back({.resourceType = 2, .resourceName = nameOf(i)});
   }
-  EXPECT_EQ(expectSlices(metadata, 9).topics.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(partitions, 0).topics.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(coordinators, 4).coordinators.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(described, 4).results.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(altered, 2).responses.size(), std::size_t{kMany});
-  EXPECT_EQ(expectSlices(incremental, 1).responses.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(metadata, /*version=*/9).topics.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(partitions, /*version=*/0).topics.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(coordinators, /*version=*/4).coordinators.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(described, /*version=*/4).results.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(altered, /*version=*/2).responses.size(), std::size_t{kMany});
+  EXPECT_EQ(expectSlices(incremental, /*version=*/1).responses.size(), std::size_t{kMany});
 }
 
 TEST_F(LargeRequests, SlicesTopicCreationGrowthAndDeletion) {
@@ -207,16 +207,16 @@ TEST_F(LargeRequests, SlicesTopicCreationGrowthAndDeletion) {
     grow.topics.push_back({.name = nameOf(i), .count = 2, .assignments = std::nullopt});
     remove.topics.push_back({.name = nameOf(i)});
   }
-  const auto created = expectSlices(create, 7);
+  const auto created = expectSlices(create, /*version=*/7);
   ASSERT_EQ(created.topics.size(), 500U);
   EXPECT_EQ(created.topics[499].errorCode, ErrorCode::None);
-  EXPECT_EQ(expectSlices(grow, 3).results.at(499).errorCode, ErrorCode::None);
-  (void)expectSlices(protocol::DescribeLogDirsRequest{.topics = std::nullopt}, 4);
+  EXPECT_EQ(expectSlices(grow, /*version=*/3).results.at(499).errorCode, ErrorCode::None);
+  (void)expectSlices(protocol::DescribeLogDirsRequest{.topics = std::nullopt}, /*version=*/4);
   protocol::IncrementalAlterConfigsRequest forAll;  // a broker setting affects every topic
   forAll.resources.push_back({.resourceType = 4, .configs = {{.name = "message.max.bytes", .value = "5000"}}});
-  EXPECT_EQ(expectSlices(forAll, 1).responses.at(0).errorCode, ErrorCode::None);
+  EXPECT_EQ(expectSlices(forAll, /*version=*/1).responses.at(0).errorCode, ErrorCode::None);
   EXPECT_EQ(node_->context().replicas.find(TopicPartition{nameOf(499), 1})->log().config().maxMessageBytes, 5000);
-  EXPECT_EQ(expectSlices(remove, 6).responses.at(499).errorCode, ErrorCode::None);
+  EXPECT_EQ(expectSlices(remove, /*version=*/6).responses.at(499).errorCode, ErrorCode::None);
   EXPECT_TRUE(node_->context().image->topics().empty());
 }
 
@@ -240,10 +240,10 @@ TEST_F(DeniedRequests, SlicesThePermissionChecksOfChanges) {
     remove.topics.push_back({.name = nameOf(i)});
     alter.resources.push_back({.resourceType = 2, .resourceName = nameOf(i)});
   }
-  EXPECT_EQ(expectSlices(create, 7).topics.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
-  EXPECT_EQ(expectSlices(grow, 3).results.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
-  EXPECT_EQ(expectSlices(remove, 6).responses.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
-  EXPECT_EQ(expectSlices(alter, 1).responses.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(create, /*version=*/7).topics.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(grow, /*version=*/3).results.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(remove, /*version=*/6).responses.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(alter, /*version=*/1).responses.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
 }
 
 TEST_F(DeniedRequests, ARepeatedTopicIsReportedOnceAsADuplicate) {
@@ -258,8 +258,8 @@ TEST_F(DeniedRequests, ARepeatedTopicIsReportedOnceAsADuplicate) {
     EXPECT_EQ(results[0].errorCode, ErrorCode::TopicAuthorizationFailed);
     EXPECT_EQ(results[1].errorCode, ErrorCode::InvalidRequest);
   };
-  check(responseTo(create, 7).topics);
-  check(responseTo(grow, 3).results);
+  check(responseTo(create, /*version=*/7).topics);
+  check(responseTo(grow, /*version=*/3).results);
 }
 
 /// The topic is deleted and recreated while the request is being served in slices.
@@ -273,7 +273,7 @@ TEST_F(LargeRequests, ATopicMayBeDeletedDuringAnOffsetCommit) {
   for (auto& partition : commit.topics[0].partitions) partition.partitionIndex = 1;
   const std::weak_ptr<const image::TopicImage> topic = topicOf("t");
   loop_.setTick(std::chrono::microseconds(100));
-  const auto kept = serve(commit, 7);
+  const auto kept = serve(commit, /*version=*/7);
   recreate("t", 1);
   ASSERT_EQ(kept->responses, 0);
   EXPECT_FALSE(topic.expired()) << "the request is still iterating over the topic's partitions";
@@ -294,7 +294,7 @@ TEST_F(LargeRequests, RecordsForADeletedTopicAreNotAppendedToTheRecreatedTopic) 
   produce.topicData[0].partitionData.resize(4'000);
   for (auto& partition : produce.topicData[0].partitionData) partition.records = BufferChain(batch);
   loop_.setTick(std::chrono::microseconds(100));
-  const auto kept = serve(produce, 13);
+  const auto kept = serve(produce, /*version=*/13);
   recreate("t", 1);
   ASSERT_EQ(kept->responses, 0);
   loop_.runPosted();
@@ -313,7 +313,7 @@ TEST_F(LargeRequests, DuplicateEntriesAreReportedOnce) {
   commit.groupId = "g";
   commit.topics.emplace_back().name = "t";
   commit.topics[0].partitions.emplace_back().committedMetadata = std::string(4'000, 'm');
-  ASSERT_EQ(responseTo(commit, 7).topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
+  ASSERT_EQ(responseTo(commit, /*version=*/7).topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
 
   protocol::MetadataRequest metadata;
   metadata.topics.emplace();
@@ -332,16 +332,16 @@ TEST_F(LargeRequests, DuplicateEntriesAreReportedOnce) {
       group.topics->back().partitionIndexes = {0, 0, 0};
     }
   }
-  EXPECT_EQ(responseTo(metadata, 9).topics.size(), 1U);
-  EXPECT_EQ(responseTo(configs, 4).results.size(), 1U);
-  EXPECT_EQ(responseTo(groups, 5).groups.size(), 1U);
-  const auto fetched = responseTo(offsets, 8);
+  EXPECT_EQ(responseTo(metadata, /*version=*/9).topics.size(), 1U);
+  EXPECT_EQ(responseTo(configs, /*version=*/4).results.size(), 1U);
+  EXPECT_EQ(responseTo(groups, /*version=*/5).groups.size(), 1U);
+  const auto fetched = responseTo(offsets, /*version=*/8);
   ASSERT_EQ(fetched.groups.size(), 1U);
   std::size_t reported = 0;
   for (const auto& topic : fetched.groups[0].topics) reported += topic.partitions.size();
   EXPECT_EQ(reported, 1U);
   const protocol::OffsetFetchRequest inParts{.groupId = "g", .topics = {{{"t", std::vector<std::int32_t>(12'000)}}}};
-  EXPECT_EQ(responseTo(inParts, 7).topics.at(0).partitions.size(), 1U);
+  EXPECT_EQ(responseTo(inParts, /*version=*/7).topics.at(0).partitions.size(), 1U);
 }
 
 TEST_F(LargeRequests, EveryBatchForARepeatedPartitionIsAppended) {
@@ -351,7 +351,7 @@ TEST_F(LargeRequests, EveryBatchForARepeatedPartitionIsAppended) {
   protocol::ProduceRequest produce{.acks = 1, .topicData = {{.name = "t"}}};
   produce.topicData[0].partitionData.assign(20, {.records = BufferChain(builder.close({}).value())});
   produce.topicData.push_back(produce.topicData[0]);
-  EXPECT_EQ(responseTo(produce, 9).responses.at(1).partitionResponses.at(19).baseOffset, 39);
+  EXPECT_EQ(responseTo(produce, /*version=*/9).responses.at(1).partitionResponses.at(19).baseOffset, 39);
 }
 
 TEST_F(LargeRequests, ACursorPastTheLastPartitionEndsPagination) {
@@ -360,7 +360,7 @@ TEST_F(LargeRequests, ACursorPastTheLastPartitionEndsPagination) {
   request.topics.emplace_back().name = "t";
   request.responsePartitionLimit = 2000;
   request.cursor = {.topicName = "t", .partitionIndex = INT32_MAX};
-  const auto response = responseTo(request, 0);
+  const auto response = responseTo(request, /*version=*/0);
   EXPECT_FALSE(response.nextCursor) << "returning a cursor would make the client repeat the same page";
 }
 
@@ -376,7 +376,7 @@ TEST_F(LargeRequests, PagesOfAnySizeListEveryPartitionOnce) {
       request.responsePartitionLimit = limit;
       std::string reported;
       for (int pages = 0; pages < 10; ++pages) {
-        const auto response = responseTo(request, 0);
+        const auto response = responseTo(request, /*version=*/0);
         for (const auto& topic : response.topics)
           for (const auto& partition : topic.partitions)
             reported += topic.name.value() + std::to_string(partition.partitionIndex) + " ";
@@ -395,7 +395,7 @@ TEST_F(LargeRequests, MetadataListsEveryPartitionOfALargeTopic) {
     createTopic(name, partitions);
     protocol::MetadataRequest metadata;
     metadata.topics.emplace().emplace_back().name = name;
-    EXPECT_EQ(responseTo(metadata, 9).topics.at(0).partitions.size(), static_cast<std::size_t>(partitions));
+    EXPECT_EQ(responseTo(metadata, /*version=*/9).topics.at(0).partitions.size(), static_cast<std::size_t>(partitions));
   }
 }
 
@@ -408,7 +408,7 @@ TEST_F(LargeRequests, AutoCreationHasTheSamePartitionLimitAsCreateTopics) {
   protocol::MetadataRequest metadata;
   metadata.topics.emplace();
   for (int i = 0; i < 3; ++i) metadata.topics->emplace_back().name = nameOf(i);
-  const auto response = responseTo(metadata, 9);
+  const auto response = responseTo(metadata, /*version=*/9);
   EXPECT_EQ(response.topics.at(0).errorCode, ErrorCode::None);
   EXPECT_EQ(response.topics.at(1).errorCode, ErrorCode::UnknownTopicOrPartition);
   EXPECT_EQ(node_->context().image->topics().size(), 1U);
@@ -422,7 +422,7 @@ TEST_F(LargeRequests, ALongPollCompletesWhenItsClientHalfCloses) {
   fetch.maxBytes = 1000;
   fetch.topics.emplace_back().topic = "t";
   fetch.topics[0].partitions.emplace_back().partitionMaxBytes = 1000;
-  const auto kept = serve(fetch, 11);
+  const auto kept = serve(fetch, /*version=*/11);
   loop_.runPosted();
   EXPECT_EQ(kept->responses, 0);
   ASSERT_TRUE(kept->ended);
@@ -440,7 +440,7 @@ TEST_F(LargeRequests, ALeaderHintNamesTheAddressThatTheClientConnectedTo) {
   fetch.maxBytes = 1000;
   fetch.topics.emplace_back().topicId = node_->context().image->topic("t")->id;
   fetch.topics[0].partitions.emplace_back().currentLeaderEpoch = 0;
-  const auto response = responseTo(fetch, 16);
+  const auto response = responseTo(fetch, /*version=*/16);
   ASSERT_EQ(response.responses.at(0).partitions.at(0).errorCode, ErrorCode::FencedLeaderEpoch);
   ASSERT_EQ(response.nodeEndpoints.size(), 1U);
   EXPECT_EQ(response.nodeEndpoints[0].host, "10.0.0.7") << "no advertised address is configured";
@@ -457,14 +457,15 @@ TEST_F(LargeRequests, ASessionThatContinuesInAnOlderVersionGetsNoDivergingEpoch)
   partition.partitionMaxBytes = 1000;
   fetch.maxBytes = 1000;
   fetch.sessionEpoch = 0;
-  const auto first = responseTo(fetch, 12);
+  const auto first = responseTo(fetch, /*version=*/12);
   EXPECT_EQ(first.responses.at(0).partitions.at(0).divergingEpoch.endOffset, 0);
   fetch.sessionId = first.sessionId;
   fetch.sessionEpoch = 1;
   fetch.topics.clear();
-  const auto next = responseTo(fetch, 11);
+  const auto next = responseTo(fetch, /*version=*/11);
   EXPECT_EQ(next.responses.at(0).partitions.at(0).errorCode, ErrorCode::OffsetOutOfRange);
-  EXPECT_TRUE(protocol::encodeToBuffer(next, 11)) << "the response must encode, or the connection would be closed";
+  EXPECT_TRUE(protocol::encodeToBuffer(next, /*version=*/11))
+      << "the response must encode, or the connection would be closed";
 }
 
 }  // namespace

@@ -195,7 +195,7 @@ TEST_F(LoopTime, DISABLED_EachListOfEachRequest) {
   create.timeoutMs = 60'000;
   for (const char* name : {"t", "__consumer_offsets", "__transaction_state"})
     create.topics.push_back({.name = name, .numPartitions = 3, .replicationFactor = 1});
-  ASSERT_EQ(serve(create, 7)->responses, 1);
+  ASSERT_EQ(serve(create, /*version=*/7)->responses, 1);
   for (const server::HandlerEntry* handler : handlers::handlerTable().entries) {
     const protocol::ApiInfo& api = protocol::apiInfo(handler->api);
     if (const char* only = std::getenv("KLAMM_API"); only != nullptr && api.name != only) continue;

@@ -30,7 +30,7 @@ class NodeQuotas : public NodeRequests {
   void setDefault(const std::string& key, double value, const std::string& type = "user") {
     protocol::AlterClientQuotasRequest request;
     request.entries.push_back({{{type, std::nullopt}}, {{key, value}}});
-    EXPECT_EQ(responseTo(request, 1).entries.at(0).errorCode, ErrorCode::None);
+    EXPECT_EQ(responseTo(request, /*version=*/1).entries.at(0).errorCode, ErrorCode::None);
   }
   Connection connect() { return transport_.connectFrom("10.0.0.1"); }
 
@@ -157,25 +157,25 @@ TEST_F(NodeQuotas, ARequestQuotaSparesBrokersAndProducersWithoutAcks) {
   setDefault("request_percentage", 0.001);
   loop_.setTick(1ms);
   const protocol::ApiVersionsRequest request;
-  EXPECT_EQ(call(connect(), request, 2).throttleTimeMs, 0);
+  EXPECT_EQ(call(connect(), request, /*version=*/2).throttleTimeMs, 0);
   const Connection client = connect();
   send(client, produceOf(10, 0));
   EXPECT_FALSE(client->isPaused());
-  EXPECT_EQ(call(client, request, 2).throttleTimeMs, 1000);
+  EXPECT_EQ(call(client, request, /*version=*/2).throttleTimeMs, 1000);
   EXPECT_TRUE(client->isPaused());
   clientId_ = "node-2";
-  EXPECT_EQ(call(connect(), request, 2).throttleTimeMs, 0);
+  EXPECT_EQ(call(connect(), request, /*version=*/2).throttleTimeMs, 0);
 }
 
 TEST_F(NodeQuotas, AConnectionBeyondTheRateIsHeldAndClosedUnlessItIsABrokers) {
   setDefault("connection_creation_rate", 1, "ip");
   const protocol::ApiVersionsRequest request;
-  for (int i = 0; i < 10; ++i) (void)call(connect(), request, 2);
+  for (int i = 0; i < 10; ++i) (void)call(connect(), request, /*version=*/2);
   const Connection refused = connect();
-  send(refused, request, 2);
-  (void)call(transport_.connectFrom("10.0.0.2"), request, 2);
+  send(refused, request, /*version=*/2);
+  (void)call(transport_.connectFrom("10.0.0.2"), request, /*version=*/2);
   clientId_ = "node-2";
-  (void)call(connect(), request, 2);
+  (void)call(connect(), request, /*version=*/2);
   loop_.advance(999ms);
   EXPECT_FALSE(refused->isClosed());
   loop_.advance(1ms);
@@ -186,7 +186,7 @@ TEST_F(NodeQuotas, AConnectionBeyondTheRateIsHeldAndClosedUnlessItIsABrokers) {
 TEST_F(NodeQuotas, AMutationQuotaRefillsAndSparesInternalTopics) {
   setDefault("controller_mutation_rate", 1);
   const auto create = [&](const std::string& name, std::int32_t partitions) {
-    return call(connect(), protocol::CreateTopicsRequest{{{name, partitions, 1}}, 1000}, 7);
+    return call(connect(), protocol::CreateTopicsRequest{{{name, partitions, 1}}, 1000}, /*version=*/7);
   };
   EXPECT_EQ(create("a", 13).throttleTimeMs, 0);
   EXPECT_EQ(create("__consumer_offsets", 5).topics.at(0).errorCode, ErrorCode::None);

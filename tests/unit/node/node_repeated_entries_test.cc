@@ -153,23 +153,24 @@ std::vector<Row> recordRows() {
   const BufferChain batch(log::test::batchOf({}));
   const FetchRequest::FetchTopic fetched{.topic = "t", .partitions = {{.partitionMaxBytes = INT32_MAX}}};
   return {
-      fixedRow(9, ProduceRequest{.acks = -1, .topicData = {{.name = "t", .partitionData = {{.records = batch}}}}}),
-      fixedRow(12, FetchRequest{.topics = {fetched}}),
-      row(12,
+      fixedRow(/*version=*/9,
+               ProduceRequest{.acks = -1, .topicData = {{.name = "t", .partitionData = {{.records = batch}}}}}),
+      fixedRow(/*version=*/12, FetchRequest{.topics = {fetched}}),
+      row(/*version=*/12,
           [fetched](PopulatedNode& node) {
-            const auto opened = node.call(FetchRequest{.sessionEpoch = 0, .topics = {fetched}}, 12);
+            const auto opened = node.call(FetchRequest{.sessionEpoch = 0, .topics = {fetched}}, /*version=*/12);
             return FetchRequest{.sessionId = opened.sessionId,
                                 .sessionEpoch = 1,
                                 .topics = {fetched},
                                 .forgottenTopicsData = {{.topic = "t", .partitions = {1}}}};
           }),
-      fixedRow(7, ListOffsetsRequest{.replicaId = -1, .topics = {{"t", {{.timestamp = kLargeSize - 1}}}}},
+      fixedRow(/*version=*/7, ListOffsetsRequest{.replicaId = -1, .topics = {{"t", {{.timestamp = kLargeSize - 1}}}}},
                kRejectsDuplicates),
-      fixedRow(2, DeleteRecordsRequest{.topics = {{"t", {{.offset = 0}}}}}),
-      fixedRow(4, OffsetForLeaderEpochRequest{.topics = {{"t", {{.leaderEpoch = 0}}}}}),
-      fixedRow(0, DescribeProducersRequest{.topics = {{"t", {0}}}}),
-      fixedRow(2, AlterReplicaLogDirsRequest{.dirs = {{"/data", {{"t", {0}}}}}}),
-      fixedRow(4, DescribeLogDirsRequest{.topics = {{{"t", {0}}}}}),
+      fixedRow(/*version=*/2, DeleteRecordsRequest{.topics = {{"t", {{.offset = 0}}}}}),
+      fixedRow(/*version=*/4, OffsetForLeaderEpochRequest{.topics = {{"t", {{.leaderEpoch = 0}}}}}),
+      fixedRow(/*version=*/0, DescribeProducersRequest{.topics = {{"t", {0}}}}),
+      fixedRow(/*version=*/2, AlterReplicaLogDirsRequest{.dirs = {{"/data", {{"t", {0}}}}}}),
+      fixedRow(/*version=*/4, DescribeLogDirsRequest{.topics = {{{"t", {0}}}}}),
   };
 }
 
@@ -181,28 +182,29 @@ std::vector<Row> topicRows() {
                                                     .configs = {{"retention.ms", "1"}}};
   const Expected rejectsAssignment{.ifRepeated = {ErrorCode::InvalidRequest, ErrorCode::InvalidReplicaAssignment}};
   return {
-      fixedRow(12, MetadataRequest{.topics = {{{.name = "t"}}}}),
-      fixedRow(0, DescribeTopicPartitionsRequest{.topics = {{"t"}}}),
-      fixedRow(7, CreateTopicsRequest{.topics = {created}, .validateOnly = true}, rejectsAssignment),
+      fixedRow(/*version=*/12, MetadataRequest{.topics = {{{.name = "t"}}}}),
+      fixedRow(/*version=*/0, DescribeTopicPartitionsRequest{.topics = {{"t"}}}),
+      fixedRow(/*version=*/7, CreateTopicsRequest{.topics = {created}, .validateOnly = true}, rejectsAssignment),
       row(
-          3,
+          /*version=*/3,
           [](PopulatedNode& node) {
             const CreatePartitionsRequest::CreatePartitionsAssignment assignment{.brokerIds = {1}};
             return CreatePartitionsRequest{.topics = {{"t", node.size() + 1, {{assignment}}}}, .validateOnly = true};
           },
           rejectsAssignment),
       row(
-          5,
+          /*version=*/5,
           [](PopulatedNode& node) { return DeleteTopicsRequest{.topicNames = {node.newTopic(1 + node.size() / 200)}}; },
           kRejectsDuplicates),
       row(
-          6,
+          /*version=*/6,
           [](PopulatedNode& node) { return DeleteTopicsRequest{.topics = {{node.newTopic(1 + node.size() / 200)}}}; },
           kRejectsDuplicates),
-      fixedRow(2, ElectLeadersRequest{.topicPartitions = {{{"t", {0}}}}}, {.once = ErrorCode::ElectionNotNeeded}),
-      fixedRow(1, AlterPartitionReassignmentsRequest{.topics = {{"t", {{.replicas = std::vector{1}}}}}},
+      fixedRow(/*version=*/2, ElectLeadersRequest{.topicPartitions = {{{"t", {0}}}}},
+               {.once = ErrorCode::ElectionNotNeeded}),
+      fixedRow(/*version=*/1, AlterPartitionReassignmentsRequest{.topics = {{"t", {{.replicas = std::vector{1}}}}}},
                rejectsAssignment),
-      fixedRow(0, ListPartitionReassignmentsRequest{.topics = {{{"t", {0}}}}}),
+      fixedRow(/*version=*/0, ListPartitionReassignmentsRequest{.topics = {{{"t", {0}}}}}),
   };
 }
 
@@ -228,34 +230,37 @@ std::vector<Row> settingRows() {
                                           .permissionType = 1}}};
   };
   return {
-      fixedRow(4, DescribeConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms"}}}}}),
-      fixedRow(2, AlterConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms", "-1"}}}}},
+      fixedRow(/*version=*/4, DescribeConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms"}}}}}),
+      fixedRow(/*version=*/2, AlterConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms", "-1"}}}}},
                kRejectsDuplicates),
-      fixedRow(1, IncrementalAlterConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms", 0, "-1"}}}}},
+      fixedRow(/*version=*/1,
+               IncrementalAlterConfigsRequest{.resources = {{kTopicResource, "t", {{"retention.ms", 0, "-1"}}}}},
                kRejectsDuplicates),
-      fixedRow(1, ListConfigResourcesRequest{.resourceTypes = {kTopicResource}}),
-      fixedRow(3, aclOf("t")),
-      fixedRow(3, filterOf("User:nobody")),
-      row(3,
+      fixedRow(/*version=*/1, ListConfigResourcesRequest{.resourceTypes = {kTopicResource}}),
+      fixedRow(/*version=*/3, aclOf("t")),
+      fixedRow(/*version=*/3, filterOf("User:nobody")),
+      row(/*version=*/3,
           [filterOf](PopulatedNode& node) {
             node.storeAcls("User:deleted", 1 + node.size() / 5);
             return filterOf("User:deleted");
           },
           {.servedInFull = 25}),
-      fixedRow(1, DescribeClientQuotasRequest{.components = {{"user", 2, std::nullopt}}}, kRejectsDuplicates),
-      fixedRow(1, AlterClientQuotasRequest{.entries = {{{{"user", "user-0"}}, {{"producer_byte_rate", 1e9}}}}},
+      fixedRow(/*version=*/1, DescribeClientQuotasRequest{.components = {{"user", 2, std::nullopt}}},
                kRejectsDuplicates),
-      fixedRow(0, DescribeUserScramCredentialsRequest{.users = {{{"user-0"}}}}, rejectsUser),
-      fixedRow(0,
+      fixedRow(/*version=*/1,
+               AlterClientQuotasRequest{.entries = {{{{"user", "user-0"}}, {{"producer_byte_rate", 1e9}}}}},
+               kRejectsDuplicates),
+      fixedRow(/*version=*/0, DescribeUserScramCredentialsRequest{.users = {{{"user-0"}}}}, rejectsUser),
+      fixedRow(/*version=*/0,
                AlterUserScramCredentialsRequest{.upsertions = {{.name = "user-0",
                                                                 .mechanism = 1,
                                                                 .iterations = 4096,
                                                                 .salt = password,
                                                                 .saltedPassword = password}}},
                rejectsUser),
-      fixedRow(0, AlterUserScramCredentialsRequest{.deletions = {{"nobody", 1}}},
+      fixedRow(/*version=*/0, AlterUserScramCredentialsRequest{.deletions = {{"nobody", 1}}},
                {.once = ErrorCode::ResourceNotFound}),
-      fixedRow(1,
+      fixedRow(/*version=*/1,
                UpdateFeaturesRequest{.featureUpdates = {{.feature = std::string(image::kElrVersion), .upgradeType = 2}},
                                      .validateOnly = true}),
   };
@@ -263,33 +268,35 @@ std::vector<Row> settingRows() {
 
 std::vector<Row> groupRows() {
   return {
-      fixedRow(6, FindCoordinatorRequest{.coordinatorKeys = {"offsets"}}),
-      fixedRow(8, OffsetCommitRequest{.groupId = "offsets", .topics = {{.name = "t", .partitions = {{}}}}}),
-      fixedRow(7, OffsetFetchRequest{.groupId = "offsets", .topics = {{{"t", {0}}}}}),
-      fixedRow(8, OffsetFetchRequest{.groups = {{.groupId = "offsets", .topics = {{{"t", {}, {0}}}}}}}),
-      fixedRow(8, OffsetFetchRequest{.groups = {{.groupId = "offsets", .topics = std::nullopt}}}),
-      row(0,
+      fixedRow(/*version=*/6, FindCoordinatorRequest{.coordinatorKeys = {"offsets"}}),
+      fixedRow(/*version=*/8, OffsetCommitRequest{.groupId = "offsets", .topics = {{.name = "t", .partitions = {{}}}}}),
+      fixedRow(/*version=*/7, OffsetFetchRequest{.groupId = "offsets", .topics = {{{"t", {0}}}}}),
+      fixedRow(/*version=*/8, OffsetFetchRequest{.groups = {{.groupId = "offsets", .topics = {{{"t", {}, {0}}}}}}}),
+      fixedRow(/*version=*/8, OffsetFetchRequest{.groups = {{.groupId = "offsets", .topics = std::nullopt}}}),
+      row(/*version=*/0,
           [](PopulatedNode& node) {
             return OffsetDeleteRequest{.groupId = node.newGroupWithOffsets(), .topics = {{"t", {{0}}}}};
           }),
-      row(2, [](PopulatedNode& node) { return DeleteGroupsRequest{.groupsNames = {node.newGroupWithOffsets()}}; }),
-      row(3, [](PopulatedNode& node) { return node.newFormingGroup(); }),
-      row(3, [](PopulatedNode& node) { return node.newClassicGroup(); }),
-      row(5,
+      row(/*version=*/2,
+          [](PopulatedNode& node) { return DeleteGroupsRequest{.groupsNames = {node.newGroupWithOffsets()}}; }),
+      row(/*version=*/3, [](PopulatedNode& node) { return node.newFormingGroup(); }),
+      row(/*version=*/3, [](PopulatedNode& node) { return node.newClassicGroup(); }),
+      row(/*version=*/5,
           [](PopulatedNode& node) {
             const SyncGroupRequest leader = node.newClassicGroup();
             return LeaveGroupRequest{.groupId = leader.groupId, .members = {{.memberId = leader.memberId}}};
           },
           {.ifRepeated = {ErrorCode::UnknownMemberId}}),
-      row(6, [](PopulatedNode& node) { return DescribeGroupsRequest{.groups = {node.newClassicGroup().groupId}}; }),
-      fixedRow(5, ListGroupsRequest{.statesFilter = {"Empty"}, .typesFilter = {"classic"}}),
-      row(1,
+      row(/*version=*/6,
+          [](PopulatedNode& node) { return DescribeGroupsRequest{.groups = {node.newClassicGroup().groupId}}; }),
+      fixedRow(/*version=*/5, ListGroupsRequest{.statesFilter = {"Empty"}, .typesFilter = {"classic"}}),
+      row(/*version=*/1,
           [](PopulatedNode& node) {
             ConsumerGroupHeartbeatRequest heartbeat = node.newConsumerGroup();
             heartbeat.topicPartitions->push_back({.topicId = node.topicId(), .partitions = {0}});
             return heartbeat;
           }),
-      row(1,
+      row(/*version=*/1,
           [](PopulatedNode& node) {
             return ConsumerGroupDescribeRequest{.groupIds = {node.newConsumerGroup().groupId}};
           }),
@@ -298,8 +305,9 @@ std::vector<Row> groupRows() {
 
 std::vector<Row> transactionRows() {
   return {
-      row(5, [](PopulatedNode& node) { return AddPartitionsToTxnRequest{.transactions = {node.newTransaction()}}; }),
-      row(3,
+      row(/*version=*/5,
+          [](PopulatedNode& node) { return AddPartitionsToTxnRequest{.transactions = {node.newTransaction()}}; }),
+      row(/*version=*/3,
           [](PopulatedNode& node) {
             const auto transaction = node.newTransaction();
             return AddPartitionsToTxnRequest{.v3AndBelowTransactionalId = transaction.transactionalId,
@@ -307,7 +315,7 @@ std::vector<Row> transactionRows() {
                                              .v3AndBelowProducerEpoch = transaction.producerEpoch,
                                              .v3AndBelowTopics = transaction.topics};
           }),
-      varyingRow(5, "transactions",
+      varyingRow(/*version=*/5, "transactions",
                  [](PopulatedNode& node, int times) {
                    const int partitions = 1 + times / 4;
                    const std::string topic = node.newTopic(partitions);
@@ -319,15 +327,15 @@ std::vector<Row> transactionRows() {
                    }
                    return request;
                  }),
-      fixedRow(1, WriteTxnMarkersRequest{.markers = {{.producerId = 0, .topics = {{"t", {0}}}}}}),
-      fixedRow(3,
+      fixedRow(/*version=*/1, WriteTxnMarkersRequest{.markers = {{.producerId = 0, .topics = {{"t", {0}}}}}}),
+      fixedRow(/*version=*/3,
                TxnOffsetCommitRequest{
                    .transactionalId = "pending", .groupId = "offsets", .topics = {{.name = "t", .partitions = {{}}}}}),
-      row(0,
+      row(/*version=*/0,
           [](PopulatedNode& node) {
             return DescribeTransactionsRequest{.transactionalIds = {node.newTransaction().transactionalId}};
           }),
-      fixedRow(2, ListTransactionsRequest{.stateFilters = {"Ongoing"}, .producerIdFilters = {0}}),
+      fixedRow(/*version=*/2, ListTransactionsRequest{.stateFilters = {"Ongoing"}, .producerIdFilters = {0}}),
   };
 }
 
@@ -337,26 +345,27 @@ std::vector<Row> shareGroupRows() {
   };
   const auto deleteWithLongId = [](PopulatedNode& node) {
     const std::string group = node.newLongGroupId();
-    node.call(AlterShareGroupOffsetsRequest{.groupId = group, .topics = {{"t", {{}}}}}, 0);
+    node.call(AlterShareGroupOffsetsRequest{.groupId = group, .topics = {{"t", {{}}}}}, /*version=*/0);
     return DeleteShareGroupOffsetsRequest{.groupId = group, .topics = {{"__consumer_offsets"}}};
   };
   return {
-      row(1, [](PopulatedNode& node) { return node.newShareGroup(); }),
-      row(1, [](PopulatedNode& node) { return ShareGroupDescribeRequest{.groupIds = {node.newShareGroup().groupId}}; }),
-      onlyFor("groups.topics", row(1, describeLongId)),
-      onlyFor("groups.topics.partitions", row(1, describeLongId)),
-      row(0, deleteWithLongId, {.once = ErrorCode::UnknownTopicOrPartition}),
-      row(1,
+      row(/*version=*/1, [](PopulatedNode& node) { return node.newShareGroup(); }),
+      row(/*version=*/1,
+          [](PopulatedNode& node) { return ShareGroupDescribeRequest{.groupIds = {node.newShareGroup().groupId}}; }),
+      onlyFor("groups.topics", row(/*version=*/1, describeLongId)),
+      onlyFor("groups.topics.partitions", row(/*version=*/1, describeLongId)),
+      row(/*version=*/0, deleteWithLongId, {.once = ErrorCode::UnknownTopicOrPartition}),
+      row(/*version=*/1,
           [](PopulatedNode& node) {
             const std::string group = node.newGroupWithShareOffsets(1 + node.size() / 10);
             return DescribeShareGroupOffsetsRequest{.groups = {{.groupId = group, .topics = std::nullopt}}};
           }),
-      row(0,
+      row(/*version=*/0,
           [](PopulatedNode& node) {
             return AlterShareGroupOffsetsRequest{.groupId = node.newGroupWithShareOffsets(1 + node.size() / 10),
                                                  .topics = {{"t", {{.startOffset = 1}}}}};
           }),
-      row(0,
+      row(/*version=*/0,
           [](PopulatedNode& node) {
             return DeleteShareGroupOffsetsRequest{.groupId = node.newGroupWithShareOffsets(1), .topics = {{"t"}}};
           }),
@@ -376,7 +385,7 @@ Request renewalOfManyRanges(PopulatedNode& node) {
                                 .maxRecords = node.size(),
                                 .batchSize = node.size(),
                                 .topics = {{.topicId = node.topicId(), .partitions = {{.partitionIndex = 0}}}}};
-  node.call(fetch, 2);
+  node.call(fetch, /*version=*/2);
 
   Request renewal{.groupId = group, .memberId = "member", .shareSessionEpoch = 1, .isRenewAck = true};
   if constexpr (std::is_same_v<Request, ShareFetchRequest>) renewal.maxBytes = 0;
@@ -399,7 +408,8 @@ std::vector<Row> shareSessionRows() {
     request.forgottenTopicsData = {{.topicId = node.topicId(), .partitions = {1}}};
     return request;
   };
-  return {row(2, fetch, rejectsOverlaps), row(2, &renewalOfManyRanges<ShareAcknowledgeRequest>, rejectsOverlaps)};
+  return {row(/*version=*/2, fetch, rejectsOverlaps),
+          row(/*version=*/2, &renewalOfManyRanges<ShareAcknowledgeRequest>, rejectsOverlaps)};
 }
 
 /// A row for a request to the share coordinator about one partition.
@@ -428,15 +438,15 @@ std::vector<Row> shareStateRows() {
   using Write = WriteShareGroupStateRequest;
   const Expected returnsAFewStates{.servedInFull = 11};
   return {
-      stateRow<Initialize>(0),
-      risingEpochsRow<Initialize>(0, &Initialize::PartitionData::stateEpoch),
-      stateRow<Read>(0, {}, returnsAFewStates),
-      risingEpochsRow<Read>(0, &Read::PartitionData::leaderEpoch, returnsAFewStates),
-      stateRow<Write>(1, {.stateBatches = {{.firstOffset = 1, .lastOffset = 1}}}),
-      stateRow<Write>(1, {.leaderEpoch = -1}, {.once = ErrorCode::InvalidRequest}),
-      risingEpochsRow<Write>(1, &Write::PartitionData::leaderEpoch),
-      stateRow<DeleteShareGroupStateRequest>(0),
-      stateRow<ReadShareGroupStateSummaryRequest>(1),
+      stateRow<Initialize>(/*version=*/0),
+      risingEpochsRow<Initialize>(/*version=*/0, &Initialize::PartitionData::stateEpoch),
+      stateRow<Read>(/*version=*/0, {}, returnsAFewStates),
+      risingEpochsRow<Read>(/*version=*/0, &Read::PartitionData::leaderEpoch, returnsAFewStates),
+      stateRow<Write>(/*version=*/1, {.stateBatches = {{.firstOffset = 1, .lastOffset = 1}}}),
+      stateRow<Write>(/*version=*/1, {.leaderEpoch = -1}, {.once = ErrorCode::InvalidRequest}),
+      risingEpochsRow<Write>(/*version=*/1, &Write::PartitionData::leaderEpoch),
+      stateRow<DeleteShareGroupStateRequest>(/*version=*/0),
+      stateRow<ReadShareGroupStateSummaryRequest>(/*version=*/1),
   };
 }
 
@@ -454,16 +464,16 @@ Row isrRow(std::int16_t version, const AlterPartitionRequest::PartitionData& pro
 
 std::vector<Row> brokerRows() {
   return {
-      isrRow(2, {.newIsr = {1}}),
-      isrRow(3, {.newIsrWithEpochs = {{.brokerId = 1}}}),
+      isrRow(/*version=*/2, {.newIsr = {1}}),
+      isrRow(/*version=*/3, {.newIsrWithEpochs = {{.brokerId = 1}}}),
       row(
-          0,
+          /*version=*/0,
           [](PopulatedNode& node) {
             const image::BrokerImage* broker = node.context().image->broker(1);
             return AssignReplicasToDirsRequest{1, broker->epoch, {{broker->logDirs[0], {{node.topicId(), {{0}}}}}}};
           },
           kRejectsDuplicates),
-      row(4,
+      row(/*version=*/4,
           [](PopulatedNode& node) {
             BrokerRegistrationRequest restart = node.newBroker();
             ++restart.incarnationId.low;
@@ -471,7 +481,7 @@ std::vector<Row> brokerRows() {
             return restart;
           },
           {.once = ErrorCode::DuplicateBrokerRegistration}),
-      row(2,
+      row(/*version=*/2,
           [](PopulatedNode& node) {
             const std::int32_t id = node.newBroker().brokerId;
             const std::vector<Uuid> unknown{{.high = 7, .low = 7}};
@@ -480,7 +490,8 @@ std::vector<Row> brokerRows() {
                                           .offlineLogDirs = unknown,
                                           .cordonedLogDirs = unknown};
           }),
-      fixedRow(0, ControllerRegistrationRequest{.controllerId = 2, .listeners = {{"C", "host"}}, .features = {{"f"}}}),
+      fixedRow(/*version=*/0,
+               ControllerRegistrationRequest{.controllerId = 2, .listeners = {{"C", "host"}}, .features = {{"f"}}}),
   };
 }
 
@@ -492,27 +503,32 @@ std::vector<Row> quorumRows() {
   const EndQuorumEpochRequest::PartitionData oldResignation{.leaderId = 2, .preferredSuccessors = {1}};
   const EndQuorumEpochRequest::PartitionData resignation{.leaderId = 2, .preferredCandidates = {{.candidateId = 1}}};
   return {
-      fixedRow(2, DescribeQuorumRequest{.topics = {{topic, {{0}}}}},
+      fixedRow(/*version=*/2, DescribeQuorumRequest{.topics = {{topic, {{0}}}}},
                {.ifRepeated = {ErrorCode::UnknownTopicOrPartition}}),
       onController(row(
-          12,
+          /*version=*/12,
           [topic](PopulatedNode& node) {
             FetchRequest fetch = node.metadataFetch(2);
             fetch.forgottenTopicsData = {{.topic = topic, .partitions = {1}}};
             return fetch;
           },
           kRejectsDuplicates)),
-      fixedRow(1, FetchSnapshotRequest{.topics = {{topic, {{}}}}}, failsWith(ErrorCode::FencedLeaderEpoch)),
-      fixedRow(2, VoteRequest{.topics = {{topic, {{.replicaId = 2}}}}}, failsWith(ErrorCode::FencedLeaderEpoch)),
-      fixedRow(1, BeginQuorumEpochRequest{.topics = {{topic, {{.leaderId = 2}}}}, .leaderEndpoints = {{"C", "host"}}},
+      fixedRow(/*version=*/1, FetchSnapshotRequest{.topics = {{topic, {{}}}}}, failsWith(ErrorCode::FencedLeaderEpoch)),
+      fixedRow(/*version=*/2, VoteRequest{.topics = {{topic, {{.replicaId = 2}}}}},
                failsWith(ErrorCode::FencedLeaderEpoch)),
-      fixedRow(0, EndQuorumEpochRequest{.topics = {{topic, {oldResignation}}}},
+      fixedRow(/*version=*/1,
+               BeginQuorumEpochRequest{.topics = {{topic, {{.leaderId = 2}}}}, .leaderEndpoints = {{"C", "host"}}},
                failsWith(ErrorCode::FencedLeaderEpoch)),
-      fixedRow(1, EndQuorumEpochRequest{.topics = {{topic, {resignation}}}, .leaderEndpoints = {{"C", "host"}}},
+      fixedRow(/*version=*/0, EndQuorumEpochRequest{.topics = {{topic, {oldResignation}}}},
                failsWith(ErrorCode::FencedLeaderEpoch)),
-      fixedRow(1, AddRaftVoterRequest{.clusterId = std::nullopt, .voterId = 2, .listeners = {{"C", "host"}}},
+      fixedRow(/*version=*/1,
+               EndQuorumEpochRequest{.topics = {{topic, {resignation}}}, .leaderEndpoints = {{"C", "host"}}},
+               failsWith(ErrorCode::FencedLeaderEpoch)),
+      fixedRow(/*version=*/1,
+               AddRaftVoterRequest{.clusterId = std::nullopt, .voterId = 2, .listeners = {{"C", "host"}}},
                failsWith(ErrorCode::InvalidRequest)),
-      fixedRow(0, UpdateRaftVoterRequest{.clusterId = std::nullopt, .voterId = 2, .listeners = {{"C", "host"}}},
+      fixedRow(/*version=*/0,
+               UpdateRaftVoterRequest{.clusterId = std::nullopt, .voterId = 2, .listeners = {{"C", "host"}}},
                failsWith(ErrorCode::FencedLeaderEpoch)),
   };
 }

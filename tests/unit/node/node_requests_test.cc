@@ -27,13 +27,13 @@ TEST_F(NodeRequests, EveryApiWithALeaderEpochValidatesNonNegativeEpochs) {
     SCOPED_TRACE(epoch);
     protocol::FetchRequest fetch;
     fetch.topics.push_back({.topic = "t", .partitions = {{.currentLeaderEpoch = epoch}}});
-    EXPECT_EQ(responseTo(fetch, 12).responses.at(0).partitions.at(0).errorCode, expected);
+    EXPECT_EQ(responseTo(fetch, /*version=*/12).responses.at(0).partitions.at(0).errorCode, expected);
     protocol::ListOffsetsRequest list{.replicaId = -1};
     list.topics.push_back({.name = "t", .partitions = {{.currentLeaderEpoch = epoch, .timestamp = -1}}});
-    EXPECT_EQ(responseTo(list, 7).topics.at(0).partitions.at(0).errorCode, expected);
+    EXPECT_EQ(responseTo(list, /*version=*/7).topics.at(0).partitions.at(0).errorCode, expected);
     protocol::OffsetForLeaderEpochRequest end{.replicaId = -1};
     end.topics.push_back({.topic = "t", .partitions = {{.currentLeaderEpoch = epoch}}});
-    EXPECT_EQ(responseTo(end, 4).topics.at(0).partitions.at(0).errorCode, expected);
+    EXPECT_EQ(responseTo(end, /*version=*/4).topics.at(0).partitions.at(0).errorCode, expected);
   }
 }
 
@@ -41,7 +41,8 @@ TEST_F(NodeRequests, AWriteOfShareStateThatRepeatsAPartitionFailsAfterOneTimeout
   createTopic("__share_group_state", 1);
   createTopic("t", 1);
   const Uuid topicId = node_->context().image->topic("t")->id;
-  responseTo(protocol::InitializeShareGroupStateRequest{.groupId = "g", .topics = {{topicId, {{.partition = 0}}}}}, 0);
+  responseTo(protocol::InitializeShareGroupStateRequest{.groupId = "g", .topics = {{topicId, {{.partition = 0}}}}},
+             /*version=*/0);
   // Add an in-sync follower that never fetches.
   ReplicaManager& replicas = node_->context().replicas;
   Partition* state = replicas.find({"__share_group_state", 0});
@@ -53,7 +54,7 @@ TEST_F(NodeRequests, AWriteOfShareStateThatRepeatsAPartitionFailsAfterOneTimeout
 
   protocol::WriteShareGroupStateRequest write{.groupId = "g", .topics = {{.topicId = topicId}}};
   write.topics[0].partitions.resize(50);
-  const auto kept = serve(write, 1);
+  const auto kept = serve(write, /*version=*/1);
   loop_.advance(Millis(config_.number("share.coordinator.write.timeout.ms")));
   ASSERT_EQ(kept->responses, 1);
   ASSERT_EQ(kept->response.results.at(0).partitions.size(), 50U);
@@ -64,7 +65,7 @@ TEST_F(NodeRequests, AWriteOfShareStateThatRepeatsAPartitionFailsAfterOneTimeout
 TEST_F(NodeRequests, ABrokerRefusesToChangeTheSettingsOfAnotherBroker) {
   const auto alter = [this](const std::string& broker) {
     const protocol::IncrementalAlterConfigsRequest request{{{4, broker, {{"log.roll.ms", 0, "60000"}}}}};
-    return responseTo(request, 1).responses.at(0).errorCode;
+    return responseTo(request, /*version=*/1).responses.at(0).errorCode;
   };
   EXPECT_EQ(alter(""), ErrorCode::None);
   EXPECT_EQ(alter(std::to_string(node_->context().nodeId)), ErrorCode::None);
@@ -83,7 +84,7 @@ TEST_F(NodeRequests, AnErrorDoesNotConfirmAGuessOfAProvidedValue) {
   const auto errorFor = [this](const char* guess) {
     const protocol::IncrementalAlterConfigsRequest request{
         {{4, "", {{"log.cleaner.min.compaction.lag.ms", 0, guess}}}}};
-    const auto result = responseTo(request, 1).responses.at(0);
+    const auto result = responseTo(request, /*version=*/1).responses.at(0);
     EXPECT_EQ(result.errorCode, ErrorCode::InvalidRequest);
     return result.errorMessage;
   };
@@ -101,7 +102,7 @@ TEST_F(NodeRequests, ATopicIsCreatedOnDemandAfterAFailedAttemptAndAfterItsDeleti
   EXPECT_FALSE(createsOnDemand()) << "the names collide";
   for (const char* topic : {"a_b", "a.b"}) {
     const protocol::DeleteTopicsRequest request{.topicNames = {topic}, .timeoutMs = 1000};
-    ASSERT_EQ(responseTo(request, 5).responses.at(0).errorCode, ErrorCode::None);
+    ASSERT_EQ(responseTo(request, /*version=*/5).responses.at(0).errorCode, ErrorCode::None);
     EXPECT_TRUE(createsOnDemand()) << "after deleting " << topic;
   }
   EXPECT_EQ(*responses, 3);

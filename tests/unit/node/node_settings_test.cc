@@ -129,7 +129,7 @@ class NodePreallocation : public testing::Test {
   }
 
   std::string directory_ = testing::TempDir() + "klamm-preallocate-XXXXXX";
-  std::unique_ptr<log::Disk> disk_ = log::makeSystemDisk(false);
+  std::unique_ptr<log::Disk> disk_ = log::makeSystemDisk(/*syncs=*/false);
 };
 
 TEST_F(NodePreallocation, ReservesSpaceUntilTheSegmentRollsOrCloses) {

@@ -441,14 +441,14 @@ TEST_F(Advice, InAStartupErrorWorksWhenFollowed) {
 TEST_F(Advice, ForAClusterMemberWorksWhenFollowed) {
   const Entries member{
       {"log.dirs", "/c,/d"}, {"process.roles", "broker"}, {"controller.quorum.voters", "2@localhost:1"}};
-  EXPECT_THAT(RunningNode(backup_, member, "one", true).refused, HasSubstr("klamm storage format"));
+  EXPECT_THAT(RunningNode(backup_, member, "one", /*hasNetwork=*/true).refused, HasSubstr("klamm storage format"));
   ASSERT_TRUE(raft::formatDirectory(backup_, "/c", {.owner = {clusterId_, 1, Uuid{1, 1}}}, 0));
-  EXPECT_EQ(RunningNode(backup_, member, "one", true).refused, "");
+  EXPECT_EQ(RunningNode(backup_, member, "one", /*hasNetwork=*/true).refused, "");
   ASSERT_TRUE(backup_.createDirectory("/d/__cluster_metadata-0"));
-  EXPECT_THAT(RunningNode(backup_, member, "one", true).refused,
+  EXPECT_THAT(RunningNode(backup_, member, "one", /*hasNetwork=*/true).refused,
               HasSubstr("move the outdated __cluster_metadata-0 away"));
   ASSERT_TRUE(backup_.removeAll("/d/__cluster_metadata-0"));
-  EXPECT_EQ(RunningNode(backup_, member, "one", true).refused, "");
+  EXPECT_EQ(RunningNode(backup_, member, "one", /*hasNetwork=*/true).refused, "");
 }
 
 TEST(ReplicaFetcherStates, MatchTheChart) {

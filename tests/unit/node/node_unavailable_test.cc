@@ -45,8 +45,8 @@ class UnavailablePartition : public NodeRequests {
     change.isr = std::vector{kPeer};
     change.directories = std::vector{directory};
     image::ImageBuilder builder(current);
-    ASSERT_TRUE(builder.replay(protocol::encodeMetadata(peer, 3).value(), current->offset() + 1));
-    ASSERT_TRUE(builder.replay(protocol::encodeMetadata(change, 1).value(), current->offset() + 2));
+    ASSERT_TRUE(builder.replay(protocol::encodeMetadata(peer, /*version=*/3).value(), current->offset() + 1));
+    ASSERT_TRUE(builder.replay(protocol::encodeMetadata(change, /*version=*/1).value(), current->offset() + 2));
     current = builder.finish(current->epoch()).image;
   }
 
@@ -74,51 +74,51 @@ class UnavailablePartition : public NodeRequests {
 
 TEST_F(UnavailablePartition, OldClientsSeeAStorageErrorAsAChangeOfLeader) {
   node_->context().replicas.takeOffline({TopicPartition{"t", 0}});
-  EXPECT_EQ(produce(3), ErrorCode::NotLeaderOrFollower);
-  EXPECT_EQ(produce(4), ErrorCode::KafkaStorageError);
-  EXPECT_EQ(fetch(5), ErrorCode::NotLeaderOrFollower);
-  EXPECT_EQ(fetch(6), ErrorCode::KafkaStorageError);
+  EXPECT_EQ(produce(/*version=*/3), ErrorCode::NotLeaderOrFollower);
+  EXPECT_EQ(produce(/*version=*/4), ErrorCode::KafkaStorageError);
+  EXPECT_EQ(fetch(/*version=*/5), ErrorCode::NotLeaderOrFollower);
+  EXPECT_EQ(fetch(/*version=*/6), ErrorCode::KafkaStorageError);
 }
 
 TEST_F(UnavailablePartition, OldClientsSeeAnUnknownEndOffsetAsAMissingLeader) {
   elect(node_->context().nodeId);
-  ASSERT_EQ(produce(7), ErrorCode::None);
+  ASSERT_EQ(produce(/*version=*/7), ErrorCode::None);
   elect(node_->context().nodeId);
-  EXPECT_EQ(listEnd(4), ErrorCode::LeaderNotAvailable);
-  EXPECT_EQ(listEnd(5), ErrorCode::OffsetNotAvailable);
+  EXPECT_EQ(listEnd(/*version=*/4), ErrorCode::LeaderNotAvailable);
+  EXPECT_EQ(listEnd(/*version=*/5), ErrorCode::OffsetNotAvailable);
 }
 
 TEST_F(UnavailablePartition, AMarkerWithAnImpossibleCoordinatorEpochIsNotStored) {
   protocol::WriteTxnMarkersRequest request;
   request.markers.push_back(
       {.producerId = 7, .topics = {{.name = "t", .partitionIndexes = {0}}}, .coordinatorEpoch = -2});
-  EXPECT_EQ(responseTo(request, 1).markers.at(0).topics.at(0).partitions.at(0).errorCode,
+  EXPECT_EQ(responseTo(request, /*version=*/1).markers.at(0).topics.at(0).partitions.at(0).errorCode,
             ErrorCode::TransactionCoordinatorFenced);
   EXPECT_EQ(partition().logEndOffset(), 0);
 }
 
 TEST_F(UnavailablePartition, AFollowerListsOffsetsOnlyForDebuggingTools) {
   elect(kPeer);
-  EXPECT_EQ(listEnd(5), ErrorCode::NotLeaderOrFollower);
-  EXPECT_EQ(listEnd(5, kDebuggingConsumer), ErrorCode::None);
+  EXPECT_EQ(listEnd(/*version=*/5), ErrorCode::NotLeaderOrFollower);
+  EXPECT_EQ(listEnd(/*version=*/5, kDebuggingConsumer), ErrorCode::None);
 }
 
 TEST_F(UnavailablePartition, MetadataHidesALeaderThatLacksTheClientsListener) {
   moveToPeer(kPeerDirectory);
-  EXPECT_EQ(describe(5).errorCode, ErrorCode::LeaderNotAvailable);
-  EXPECT_EQ(describe(6).errorCode, ErrorCode::ListenerNotFound);
-  EXPECT_EQ(describe(6).leaderId, -1);
+  EXPECT_EQ(describe(/*version=*/5).errorCode, ErrorCode::LeaderNotAvailable);
+  EXPECT_EQ(describe(/*version=*/6).errorCode, ErrorCode::ListenerNotFound);
+  EXPECT_EQ(describe(/*version=*/6).leaderId, -1);
 }
 
 TEST_F(UnavailablePartition, AReplicaIsOfflineIfItsBrokerLacksItsDirectory) {
   constexpr Uuid kUnassignedInKafka{0, 1};
   for (const Uuid& online : {kPeerDirectory, Uuid(), kUnassignedInKafka}) {
     moveToPeer(online);
-    EXPECT_TRUE(describe(6).offlineReplicas.empty()) << online.toString();
+    EXPECT_TRUE(describe(/*version=*/6).offlineReplicas.empty()) << online.toString();
   }
   for (const Uuid& offline : {Uuid{8, 8}, image::kLostDirectory}) {
     moveToPeer(offline);
-    EXPECT_EQ(describe(6).offlineReplicas, std::vector{kPeer}) << offline.toString();
+    EXPECT_EQ(describe(/*version=*/6).offlineReplicas, std::vector{kPeer}) << offline.toString();
   }
 }
 

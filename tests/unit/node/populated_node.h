@@ -63,7 +63,7 @@ class PopulatedNode : private ServingNode {
     storeGroupsAndTransactions();
     startWaitingFetches();
     addObservers();
-    call(protocol::UpdateFeaturesRequest{.featureUpdates = {{std::string(image::kElrVersion), 1}}}, 2);
+    call(protocol::UpdateFeaturesRequest{.featureUpdates = {{std::string(image::kElrVersion), 1}}}, /*version=*/2);
   }
 
   /// Serves a request. Advances the time if the response waits for a timer.
@@ -118,7 +118,7 @@ class PopulatedNode : private ServingNode {
                                   .host = "*",
                                   .operation = 3,
                                   .permissionType = 3});
-    call(create, 3);
+    call(create, /*version=*/3);
   }
 
   std::string newTopic(int partitions) {
@@ -140,14 +140,14 @@ class PopulatedNode : private ServingNode {
                                     .rebalanceTimeoutMs = kLongTimeoutMs,
                                     .protocolType = "test",
                                     .protocols = {{.name = "range"}}};
-    for (int i = 0; i < members(); ++i) send(join, 3);
+    for (int i = 0; i < members(); ++i) send(join, /*version=*/3);
     return join;
   }
 
   /// Returns the SyncGroup with which the leader of a classic group assigns itself nothing.
   protocol::SyncGroupRequest newClassicGroup() {
     const protocol::JoinGroupRequest join = newFormingGroup();
-    const protocol::JoinGroupResponse joined = call(join, 3);
+    const protocol::JoinGroupResponse joined = call(join, /*version=*/3);
     return {.groupId = join.groupId,
             .generationId = joined.generationId,
             .memberId = joined.leader,
@@ -168,32 +168,33 @@ class PopulatedNode : private ServingNode {
   std::string newGroupWithShareOffsets(int partitions) {
     protocol::AlterShareGroupOffsetsRequest reset{.groupId = newName(), .topics = {{.topicName = "t"}}};
     for (int index = 0; index < partitions; ++index) reset.topics[0].partitions.push_back({.partitionIndex = index});
-    call(reset, 0);
+    call(reset, /*version=*/0);
     return reset.groupId;
   }
 
   /// Returns a group with a long id, for which the share coordinator stores separate batches in partition 0.
   std::string newGroupWithShareState() {
     std::string group = newLongGroupId();
-    call(protocol::InitializeShareGroupStateRequest{.groupId = group, .topics = {{topicId(), {{.partition = 0}}}}}, 0);
+    call(protocol::InitializeShareGroupStateRequest{.groupId = group, .topics = {{topicId(), {{.partition = 0}}}}},
+         /*version=*/0);
     protocol::WriteShareGroupStateRequest::PartitionData state;
     for (int i = 0; i <= size_ / 2; ++i)
       state.stateBatches.push_back({.firstOffset = 2 * i, .lastOffset = 2 * i, .deliveryCount = 1});
-    call(protocol::WriteShareGroupStateRequest{.groupId = group, .topics = {{topicId(), {state}}}}, 1);
+    call(protocol::WriteShareGroupStateRequest{.groupId = group, .topics = {{topicId(), {state}}}}, /*version=*/1);
     return group;
   }
 
   /// Returns the entry that has added all partitions of the topic to a transaction, reduced to partition 0.
   protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction newTransaction() {
     const protocol::InitProducerIdRequest init{.transactionalId = newName(), .transactionTimeoutMs = kLongTimeoutMs};
-    const protocol::InitProducerIdResponse producer = call(init, 4);
+    const protocol::InitProducerIdResponse producer = call(init, /*version=*/4);
     protocol::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction transaction{
         .transactionalId = *init.transactionalId,
         .producerId = producer.producerId,
         .producerEpoch = producer.producerEpoch,
         .topics = {{.name = "t"}}};
     for (int index = 0; index < size_; ++index) transaction.topics[0].partitions.push_back(index);
-    call(protocol::AddPartitionsToTxnRequest{.transactions = {transaction}}, 5);
+    call(protocol::AddPartitionsToTxnRequest{.transactions = {transaction}}, /*version=*/5);
     transaction.topics[0].partitions = {0};
     return transaction;
   }
@@ -208,7 +209,7 @@ class PopulatedNode : private ServingNode {
       broker.listeners.push_back({.name = fmt::format("L{:05}", i), .host = "host"});
       broker.logDirs.push_back(Uuid::random(*random_));
     }
-    call(broker, 4);
+    call(broker, /*version=*/4);
     broker.listeners = {broker.listeners.back()};
     broker.logDirs = {broker.logDirs.back()};
     return broker;
@@ -279,13 +280,15 @@ class PopulatedNode : private ServingNode {
     protocol::CreateTopicsRequest create;
     for (int i = 0; i <= size_ / 4; ++i)
       create.topics.push_back({.name = newName(), .numPartitions = 1, .replicationFactor = 1});
-    call(create, 7);
+    call(create, /*version=*/7);
   }
 
   void storeGroupsAndTransactions() {
     for (int i = 0; i < size_ / 4; ++i) {
-      call(protocol::OffsetCommitRequest{.groupId = newName(), .topics = {{.name = "t", .partitions = {{}}}}}, 8);
-      call(protocol::InitProducerIdRequest{.transactionalId = newName(), .transactionTimeoutMs = kLongTimeoutMs}, 4);
+      call(protocol::OffsetCommitRequest{.groupId = newName(), .topics = {{.name = "t", .partitions = {{}}}}},
+           /*version=*/8);
+      call(protocol::InitProducerIdRequest{.transactionalId = newName(), .transactionTimeoutMs = kLongTimeoutMs},
+           /*version=*/4);
     }
   }
 
@@ -297,7 +300,7 @@ class PopulatedNode : private ServingNode {
           log::test::batchOf({.timestamp = producer, .producerId = producer, .epoch = 0, .sequence = 0});
       produce.topicData[0].partitionData.push_back({.records = BufferChain(batch)});
     }
-    call(produce, 9);
+    call(produce, /*version=*/9);
   }
 
   void storeUsers() {
@@ -309,21 +312,21 @@ class PopulatedNode : private ServingNode {
       credentials.upsertions.push_back(
           {.name = user, .mechanism = 1, .iterations = 4096, .saltedPassword = Buffer::copyOf(asBytes(user))});
     }
-    call(quotas, 1);
-    call(credentials, 0);
+    call(quotas, /*version=*/1);
+    call(credentials, /*version=*/0);
   }
 
   void commitOffsets(const std::string& group) {
     protocol::OffsetCommitRequest commit{.groupId = group, .topics = {{.name = "t"}}};
     for (int index = 0; index < size_; ++index) commit.topics[0].partitions.push_back({.partitionIndex = index});
-    call(commit, 8);
+    call(commit, /*version=*/8);
   }
 
   /// Leaves an offset for partition 0 in many open transactions.
   void commitPendingOffsets() {
     protocol::TxnOffsetCommitRequest commit{
         .transactionalId = "pending", .groupId = "offsets", .topics = {{.name = "t", .partitions = {{}}}}};
-    for (; commit.producerId < 3 * size_; ++commit.producerId) send(commit, 3);
+    for (; commit.producerId < 3 * size_; ++commit.producerId) send(commit, /*version=*/3);
   }
 
   /// These fetches wait for more records than partition 0 will ever have.
@@ -332,13 +335,13 @@ class PopulatedNode : private ServingNode {
         .maxWaitMs = INT32_MAX,
         .minBytes = INT32_MAX,
         .topics = {{.topic = "t", .partitions = {{.fetchOffset = size_, .partitionMaxBytes = INT32_MAX}}}}};
-    for (int i = 0; i < members(); ++i) send(fetch, 12);
+    for (int i = 0; i < members(); ++i) send(fetch, /*version=*/12);
   }
 
   void addObservers() {
     for (int i = 0; i < size_ / 4; ++i) {
-      const Buffer fetch = protocol::encodeToBuffer(metadataFetch(10'000 + i), 12).value();
-      beginServing(controllerHandlerOf(protocol::ApiKey::Fetch), 12, fetch);
+      const Buffer fetch = protocol::encodeToBuffer(metadataFetch(10'000 + i), /*version=*/12).value();
+      beginServing(controllerHandlerOf(protocol::ApiKey::Fetch), /*version=*/12, fetch);
     }
   }
 

@@ -85,7 +85,7 @@ class ServingNode {
     protocol::CreateTopicsRequest request;
     request.topics.push_back({.name = name, .numPartitions = partitions, .replicationFactor = 1});
     request.timeoutMs = 1000;
-    EXPECT_EQ(responseTo(request, 7).topics[0].errorCode, ErrorCode::None);
+    EXPECT_EQ(responseTo(request, /*version=*/7).topics[0].errorCode, ErrorCode::None);
   }
 
   config::BrokerConfig config_;

@@ -146,7 +146,8 @@ TEST_F(Scheduling, ADeadLetterIsFinishedOnlyByItsAcknowledgement) {
     PendingRecord& pending = *scheduler.startForward().pending;
     EXPECT_EQ(commit(), pending.offset);
     EXPECT_FALSE(scheduler.canStart());
-    EXPECT_EQ(scheduler.onForwarded(pending, true, isStored), isStored ? FailureAction::Ignore : FailureAction::GiveUp);
+    EXPECT_EQ(scheduler.onForwarded(pending, /*isDeadLetter=*/true, isStored),
+              isStored ? FailureAction::Ignore : FailureAction::GiveUp);
     EXPECT_EQ(commit(), 1);
   }
 }

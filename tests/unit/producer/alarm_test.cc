@@ -19,9 +19,9 @@ class LoopAlarm : public ::testing::Test {
   Alarm alarm{loop, [this] { rung.push_back(loop.now() - start); }};
 
   void ringAtFromElsewhere(Duration when) {
-    loop.playAnotherThread(true);
+    loop.playAnotherThread(/*elsewhere=*/true);
     alarm.ringAt(start + when);
-    loop.playAnotherThread(false);
+    loop.playAnotherThread(/*elsewhere=*/false);
   }
 };
 

@@ -68,7 +68,7 @@ class RespondingNetwork final : public client::NetworkClient {
     ++requests;
     auto& produce = dynamic_cast<client::TypedCall<protocol::ProduceRequest>&>(*call);
     protocol::ProduceResponse response;
-    const auto request = produce.request(12);
+    const auto request = produce.request(/*version=*/12);
     for (const auto& topic : (*request)->topicData) {
       auto& topicResponse = response.responses.emplace_back();
       topicResponse.name = topic.name;

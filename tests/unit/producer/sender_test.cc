@@ -179,7 +179,7 @@ TEST_F(Sender, MaxRequestSizeLimitsTheSumOfAllBatches) {
 
 TEST_F(Sender, ABatchFollowsANewLeaderWhileTheOldOneIsConnecting) {
   startPlain();
-  network.setReady(1, false);
+  network.setReady(1, /*ready=*/false);
   send("a");
   send("b");
   metadata.setTopic("t", {2}, 1);
@@ -430,11 +430,11 @@ TEST_F(Sender, BatchThatExpiresInFlightKeepsItsMemoryUntilRequestCompletes) {
 
 TEST_F(Sender, DoesNotSendBatchThatExpiredWhileConnecting) {
   startPlain();
-  network.setReady(1, false);
+  network.setReady(1, /*ready=*/false);
   send("a");
   advance(settings.deliveryTimeout);
   EXPECT_EQ(results, Strings{"a!REQUEST_TIMED_OUT"});
-  network.setReady(1, true);
+  network.setReady(1, /*ready=*/true);
   network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
   EXPECT_EQ(pendingRequestCount(), 0U);
 }
@@ -642,7 +642,7 @@ TEST_F(Sender, ABrokerThatRefusesConnectionsIsAvoidedOnlyWithAdaptivePartitionin
     TearDown();
     sender.reset();
     startPlain();
-    network.setReady(1, false);
+    network.setReady(1, /*ready=*/false);
     send("a");
     for (int i = 0; i < 8; ++i) {
       network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);

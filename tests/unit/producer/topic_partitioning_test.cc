@@ -83,12 +83,12 @@ TEST_F(Partitioning, FailsIfPartitionDisappearsWhileWaitingForMemory) {
     for (std::int32_t i = 0; i < count; ++i) metadata.partitions.push_back({.partition = i, .leader = 1});
     return metadata;
   };
-  shrinking.apply(withPartitions(8), 1);
+  shrinking.apply(withPartitions(8), /*version=*/1);
   SendCallback none;
   TimePoint deadline = clock.now();
   ASSERT_TRUE(small.append(shrinking, 0, {.topic = "t"}, none, deadline)) << "the first batch should fit exactly";
   small.onExhausted([&] {
-    shrinking.apply(withPartitions(3), 2);
+    shrinking.apply(withPartitions(3), /*version=*/2);
     const SpinGuard guard(shrinking.queues[0]->lock);
     shrinking.queues[0]->batches.clear();
   });
@@ -104,7 +104,7 @@ TEST_F(Partitioning, DoesNotWaitForMemoryPastDeadline) {
   Topic& topic = small.topics().findOrAdd("t");
   client::TopicMetadata metadata;
   for (const std::int32_t i : {0, 1}) metadata.partitions.push_back({.partition = i, .leader = 1});
-  topic.apply(metadata, 1);
+  topic.apply(metadata, /*version=*/1);
   SendCallback none;
   const TimePoint begun = clock.now();
   TimePoint deadline = begun;  // no time is left, as on the I/O thread or after waiting max.block.ms for metadata
@@ -144,11 +144,11 @@ TEST_F(Partitioning, LongQueuesGetFewerRecords) {
   topic.queues[0]->length = 9;
   topic.queues[1]->length = 0;
   std::map<std::int32_t, int> counts;
-  for (int i = 0; i < 11000; ++i) ++counts[nextStickyPartition(*topic.table.load(), true, *random)];
+  for (int i = 0; i < 11000; ++i) ++counts[nextStickyPartition(*topic.table.load(), /*adaptive=*/true, *random)];
   EXPECT_NEAR(counts[0], 1000, 200) << "should get 1/11 of the records";
   EXPECT_NEAR(counts[1], 10000, 200) << "should get 10/11 of the records";
   counts.clear();
-  for (int i = 0; i < 10000; ++i) ++counts[nextStickyPartition(*topic.table.load(), false, *random)];
+  for (int i = 0; i < 10000; ++i) ++counts[nextStickyPartition(*topic.table.load(), /*adaptive=*/false, *random)];
   EXPECT_NEAR(counts[0], 5000, 400) << "should split evenly without adaptive partitioning";
 }
 
@@ -156,31 +156,31 @@ TEST_F(Partitioning, PrefersAvailablePartitionsWithLeaderInProducersRack) {
   client::TopicMetadata metadata;
   metadata.name = "t";
   for (std::int32_t i = 0; i < 4; ++i) metadata.partitions.push_back({.partition = i, .leader = i});
-  topic.apply(metadata, 1, {1, 3});
+  topic.apply(metadata, /*version=*/1, {1, 3});
   topic.queues[3]->length = 9;
   std::map<std::int32_t, int> counts;
-  for (int i = 0; i < 11000; ++i) ++counts[nextStickyPartition(*topic.table.load(), true, *random)];
+  for (int i = 0; i < 11000; ++i) ++counts[nextStickyPartition(*topic.table.load(), /*adaptive=*/true, *random)];
   EXPECT_EQ(counts.size(), 2U);
   EXPECT_NEAR(counts[3], 1000, 200) << "queue length should also matter within the rack";
   topic.queues[1]->hints.slow = true;
   topic.queues[3]->hints.slow = true;
-  for (int i = 0; i < 100; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), true, *random) % 2, 0);
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), /*adaptive=*/true, *random) % 2, 0);
 }
 
 TEST_F(Partitioning, OmitsSlowBrokers) {
   setLeaders({1, 2});
   topic.queues[0]->hints.slow = true;
-  for (int i = 0; i < 100; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), true, *random), 1);
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), /*adaptive=*/true, *random), 1);
 }
 
 TEST_F(Partitioning, ALargeTopicIsSampledEvenlyAndItsOnlyUsablePartitionIsFound) {
   setLeaders(std::vector<client::NodeId>(1000, 1));
   for (std::size_t i = 0; i < 500; ++i) topic.queues[i]->length = 9;
   std::map<std::int32_t, int> hundreds;
-  for (int i = 0; i < 5500; ++i) ++hundreds[nextStickyPartition(*topic.table.load(), true, *random) / 100];
+  for (int i = 0; i < 5500; ++i) ++hundreds[nextStickyPartition(*topic.table.load(), /*adaptive=*/true, *random) / 100];
   for (std::int32_t i = 0; i < 10; ++i) EXPECT_NEAR(hundreds[i], i < 5 ? 100 : 1000, i < 5 ? 50 : 150) << i;
   for (const auto& queue : topic.queues) queue->hints.slow = queue->partition != 777;
-  for (int i = 0; i < 20; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), true, *random), 777);
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), /*adaptive=*/true, *random), 777);
 }
 
 TEST(RoundRobinPartitioner, CyclesThroughPartitionsThatHaveALeader) {

@@ -167,7 +167,7 @@ TEST_F(Transactions, V1AddsEachPartitionOncePerTransactionAndKeepsItsSequences) 
   respondWithSuccess(takeProduceRequest());
   EXPECT_EQ(produce(), "7/5/1");
   endAndBegin(Call::Commit);
-  EXPECT_EQ(produce(true), "7/5/2");
+  EXPECT_EQ(produce(/*addsPartition=*/true), "7/5/2");
 }
 
 TEST_F(Transactions, IllegalCallsAreRejectedAndEmptyTransactionsSendNothing) {
@@ -207,7 +207,7 @@ TEST_F(Transactions, ADeniedEpochBumpFailsOneTransactionAndIsRepeated) {
   respondToProducerId(7, 6);
   EXPECT_EQ(call(Call::Abort), kOk);
   EXPECT_EQ(call(Call::Begin), kOk);
-  EXPECT_EQ(produce(true), "7/6/0");
+  EXPECT_EQ(produce(/*addsPartition=*/true), "7/6/0");
 }
 
 TEST_F(Transactions, EveryErrorOfAProducerThatFailedToInitializeIsFatal) {
@@ -236,7 +236,7 @@ TEST_F(Transactions, TheRecordThatEndsTheProducerGetsAFatalError) {
 /// v1 names the topic, so the broker may already have stored batches in the new log.
 TEST_F(Transactions, TheFirstBatchToARecreatedTopicGoesAloneAndKeepsItsSequence) {
   open(1);
-  EXPECT_EQ(produce(true), "7/5/0");
+  EXPECT_EQ(produce(/*addsPartition=*/true), "7/5/0");
   send("late");
   TakenRequest late = takeProduceRequest();
   metadata.setTopic("t", {1, 1}, 0, Uuid{1, 2});
@@ -262,7 +262,7 @@ TEST_F(Transactions, LateRequestsOfAnEarlierEpochDoNotAffectTheNextTransaction) 
 
 TEST_F(Transactions, V1BumpsTheEpochWhenALostEndTxnMayStillArrive) {
   open(0);
-  produce(true);
+  produce(/*addsPartition=*/true);
   EXPECT_EQ(call(Call::Commit), kPending);
   respondToEnd(ErrorCode::NetworkException);
   advance(1s);
@@ -356,12 +356,12 @@ TEST_F(Transactions, ATimedOutV1ProducerIsFenced) {
 
 TEST_F(Transactions, V1GetsANewEpochFromTheCoordinatorAfterASequenceGap) {
   open(1);
-  produce(true);
+  produce(/*addsPartition=*/true);
   send("b");
   respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   endAndBegin(Call::Abort);
   respondToProducerId(7, 9);
-  EXPECT_EQ(produce(true), "7/9/0");
+  EXPECT_EQ(produce(/*addsPartition=*/true), "7/9/0");
 }
 
 TEST_F(Transactions, ASequenceGapIsFatalIfTheCoordinatorCannotBumpTheEpoch) {
@@ -512,7 +512,7 @@ TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {
 TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {
   open(1);
   advance(600s);
-  produce(true);
+  produce(/*addsPartition=*/true);
   endAndBegin(Call::Commit);
   send("b");
   respondToFeatures(2);
@@ -528,7 +528,7 @@ TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
     advance(300ms);
   };
   open(0, 1);
-  EXPECT_EQ(produce(true), "7/5/0");  // at offset 0, like every batch here
+  EXPECT_EQ(produce(/*addsPartition=*/true), "7/5/0");  // at offset 0, like every batch here
   send("b");
   TakenRequest first = takeProduceRequest();
   send("c");
@@ -545,7 +545,7 @@ TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
 
 TEST_F(Transactions, V1AbortsOnlyAfterTheRetryOfABatchThatMayStillArrive) {
   open(1);
-  produce(true);
+  produce(/*addsPartition=*/true);
   send("late");
   takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   append("unsent");

@@ -40,12 +40,13 @@ TEST(ApiTable, KnowsListenersAndHeaderVersions) {
   EXPECT_EQ(apiInfo(ApiKey::Vote).listeners, kControllerListener);
   EXPECT_EQ(apiInfo(ApiKey::Produce).listeners, kBrokerListener);
   EXPECT_EQ(apiInfo(ApiKey::ApiVersions).listeners, kBrokerListener | kControllerListener);
-  EXPECT_EQ(apiInfo(ApiKey::Produce).requestHeaderVersion(8), 1);
-  EXPECT_EQ(apiInfo(ApiKey::Produce).requestHeaderVersion(9), 2);
-  EXPECT_EQ(apiInfo(ApiKey::Produce).responseHeaderVersion(9), 1);
-  EXPECT_EQ(apiInfo(ApiKey::ApiVersions).requestHeaderVersion(4), 2);
-  EXPECT_EQ(apiInfo(ApiKey::ApiVersions).responseHeaderVersion(4), 0);
-  EXPECT_EQ(apiInfo(ApiKey::SaslHandshake).requestHeaderVersion(1), 1) << "SaslHandshake has no flexible version";
+  EXPECT_EQ(apiInfo(ApiKey::Produce).requestHeaderVersion(/*version=*/8), 1);
+  EXPECT_EQ(apiInfo(ApiKey::Produce).requestHeaderVersion(/*version=*/9), 2);
+  EXPECT_EQ(apiInfo(ApiKey::Produce).responseHeaderVersion(/*version=*/9), 1);
+  EXPECT_EQ(apiInfo(ApiKey::ApiVersions).requestHeaderVersion(/*version=*/4), 2);
+  EXPECT_EQ(apiInfo(ApiKey::ApiVersions).responseHeaderVersion(/*version=*/4), 0);
+  EXPECT_EQ(apiInfo(ApiKey::SaslHandshake).requestHeaderVersion(/*version=*/1), 1)
+      << "SaslHandshake has no flexible version";
 }
 
 }  // namespace

@@ -23,32 +23,32 @@ Buffer unframed(const BufferChain& chain) {
 
 TEST(Frame, WritesRequestHeaderV1BeforeAClassicBody) {
   const HeartbeatRequest request{.groupId = "g", .generationId = 7, .memberId = "m"};
-  EXPECT_EQ(toHex(joined(*encodeRequest(request, 0, 258, "me"))),
+  EXPECT_EQ(toHex(joined(*encodeRequest(request, /*version=*/0, 258, "me"))),
             toHex(fromHex("00000016 000c 0000 00000102 0002 6d65 0001 67 00000007 0001 6d")));
 }
 
 TEST(Frame, WritesRequestHeaderV2WithAClassicClientIdBeforeAFlexibleBody) {
   const HeartbeatRequest request{.groupId = "g", .generationId = 7, .memberId = "m"};
-  EXPECT_EQ(toHex(joined(*encodeRequest(request, 4, 258, "me"))),
+  EXPECT_EQ(toHex(joined(*encodeRequest(request, /*version=*/4, 258, "me"))),
             toHex(fromHex("00000017 000c 0004 00000102 0002 6d65 00 02 67 00000007 02 6d 00 00")));
-  EXPECT_EQ(toHex(joined(*encodeRequest(request, 4, 258, std::nullopt))),
+  EXPECT_EQ(toHex(joined(*encodeRequest(request, /*version=*/4, 258, std::nullopt))),
             toHex(fromHex("00000015 000c 0004 00000102 ffff 00 02 67 00000007 02 6d 00 00")));
 }
 
 TEST(Frame, WritesResponseHeaderV1BeforeAFlexibleBodyOnly) {
-  EXPECT_EQ(toHex(joined(*encodeResponse(HeartbeatResponse(), 3, 5))),
+  EXPECT_EQ(toHex(joined(*encodeResponse(HeartbeatResponse(), /*version=*/3, 5))),
             toHex(fromHex("0000000a 00000005 00000000 0000")));
-  EXPECT_EQ(toHex(joined(*encodeResponse(HeartbeatResponse(), 4, 5))),
+  EXPECT_EQ(toHex(joined(*encodeResponse(HeartbeatResponse(), /*version=*/4, 5))),
             toHex(fromHex("0000000c 00000005 00 00000000 0000 00")));
 }
 
 TEST(Frame, WritesResponseHeaderV0ForEveryVersionOfApiVersions) {
-  EXPECT_EQ(toHex(joined(*encodeResponse(ApiVersionsResponse(), 3, 5))),
+  EXPECT_EQ(toHex(joined(*encodeResponse(ApiVersionsResponse(), /*version=*/3, 5))),
             toHex(fromHex("0000000c 00000005 0000 01 00000000 00")));
-  const auto frame = parseResponse(fromHex("00000005 0000 01 00000000 00"), ApiKey::ApiVersions, 3);
+  const auto frame = parseResponse(fromHex("00000005 0000 01 00000000 00"), ApiKey::ApiVersions, /*version=*/3);
   ASSERT_TRUE(frame);
   EXPECT_EQ(frame->correlationId, 5);
-  EXPECT_TRUE(decode<ApiVersionsResponse>(frame->body, 3));
+  EXPECT_TRUE(decode<ApiVersionsResponse>(frame->body, /*version=*/3));
 }
 
 TEST(Frame, ReadsBackWhatItWrote) {
@@ -94,7 +94,7 @@ TEST(Frame, RejectsTruncatedHeaders) {
   }
   EXPECT_THAT(parseRequest(whole.slice(0, 9)).error().context(), HasSubstr("RequestHeader v2: field clientId"));
   EXPECT_FALSE(correlationIdOf(fromHex("000000")));
-  EXPECT_FALSE(parseResponse(fromHex("00000001"), ApiKey::Heartbeat, 4));
+  EXPECT_FALSE(parseResponse(fromHex("00000001"), ApiKey::Heartbeat, /*version=*/4));
 }
 
 TEST(Frame, RejectsOversizedHeader) {

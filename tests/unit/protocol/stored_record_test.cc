@@ -30,13 +30,13 @@ TEST(StoredRecord, PutsTheRecordTypeBeforeAKey) {
 
 TEST(StoredRecord, PutsTheVersionBeforeAValue) {
   const OffsetCommitValue value{.offset = 5, .leaderEpoch = 2, .metadata = "m", .commitTimestamp = 9};
-  const auto bytes = encodeVersioned(value, 3);
+  const auto bytes = encodeVersioned(value, /*version=*/3);
   EXPECT_EQ(toHex(*bytes), toHex(fromHex("0003 0000000000000005 00000002 0001 6d 0000000000000009")));
   EXPECT_EQ(*decodeVersioned<OffsetCommitValue>(*bytes), value);
 }
 
 TEST(StoredRecord, WritesTheKeyOfAControlRecord) {
-  EXPECT_EQ(toHex(*encodeVersioned(ControlRecordTypeSchema{.type = 2}, 0)), "00000002");
+  EXPECT_EQ(toHex(*encodeVersioned(ControlRecordTypeSchema{.type = 2}, /*version=*/0)), "00000002");
 }
 
 TEST(StoredRecord, RejectsOrClampsANewerVersion) {
@@ -52,7 +52,7 @@ TEST(StoredRecord, RejectsOrClampsANewerVersion) {
 }
 
 TEST(StoredRecord, FramesClusterMetadata) {
-  const auto bytes = encodeMetadata(TopicRecord{.name = "t", .topicId = {1, 2}}, 0);
+  const auto bytes = encodeMetadata(TopicRecord{.name = "t", .topicId = {1, 2}}, /*version=*/0);
   EXPECT_EQ(toHex(*bytes), toHex(fromHex("01 02 00 02 74 0000000000000001 0000000000000002 00")));
   const auto frame = parseMetadataFrame(*bytes);
   ASSERT_TRUE(frame);

@@ -55,7 +55,7 @@ class QuorumCoreTest : public testing::Test, protected QuorumLog {
   /// Makes this node the leader of `epoch`, with node 2's votes.
   void lead(std::int32_t epoch) {
     core->start(now);
-    core->onResponse(2, vote(1, epoch - 1, true), {.isGranted = true}, now);
+    core->onResponse(2, vote(1, epoch - 1, /*isPreVote=*/true), {.isGranted = true}, now);
     core->onResponse(2, vote(1, epoch), {.isGranted = true}, now);
     ASSERT_TRUE(core->isLeader());
     (void)core->takeActions();
@@ -111,7 +111,8 @@ TEST_F(QuorumCoreTest, RejectsPreVotesWhileTheLeaderIsAlive) {
   core->start(now);
   const auto sent = take<Send>();
   core->onResponse(2, std::get<FetchRequest>(sent.at(0).request), {.known = {2, 4}, .highWatermark = 0}, now);
-  EXPECT_FALSE(core->onVote(vote(3, 4, true), now).isGranted) << "should reject a pre-vote while the leader is alive";
+  EXPECT_FALSE(core->onVote(vote(3, 4, /*isPreVote=*/true), now).isGranted)
+      << "should reject a pre-vote while the leader is alive";
   EXPECT_EQ(core->epoch(), 4);
   EXPECT_TRUE(take<Persist>().empty()) << "a pre-vote should not write to disk";
 }
@@ -143,8 +144,8 @@ TEST_F(QuorumCoreTest, ANewLeaderReportsNoHighWatermarkUntilItCommitsInItsEpoch)
   const auto sent = std::get<FetchRequest>(take<Send>().at(0).request);
   core->onResponse(2, sent, {.known = {2, 1}, .highWatermark = 30},
                    now);  // the leader then commits all 40 records and dies
-  core->onNoResponse(2, std::get<FetchRequest>(take<Send>().at(0).request), true, now);
-  core->onResponse(3, vote(1, 1, true), {.isGranted = true}, now);
+  core->onNoResponse(2, std::get<FetchRequest>(take<Send>().at(0).request), /*isRefused=*/true, now);
+  core->onResponse(3, vote(1, 1, /*isPreVote=*/true), {.isGranted = true}, now);
   core->onResponse(3, vote(1, 2), {.isGranted = true}, now);
   ASSERT_TRUE(core->isLeader());
   EXPECT_EQ(fetch(3, 40, 1).highWatermark, -1) << "a starting node would mistake stale metadata for current";
@@ -240,27 +241,28 @@ TEST_F(QuorumCoreTest, ARefusedConnectionToTheLeaderStartsAnElection) {
   core->start(now);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
   const auto sent = take<Send>().back();
-  core->onNoResponse(2, sent.request, true, now);
+  core->onNoResponse(2, sent.request, /*isRefused=*/true, now);
   EXPECT_EQ(core->role(), Role::Prospective);
   EXPECT_EQ(take<Send>().size(), 2U);
-  core->onResponse(3, vote(1, 4, true), {.known = {-1, 4}, .isGranted = true}, now);
+  core->onResponse(3, vote(1, 4, /*isPreVote=*/true), {.known = {-1, 4}, .isGranted = true}, now);
   core->onResponse(3, vote(1, 5), {.known = {-1, 5}, .isGranted = true}, now);
   EXPECT_TRUE(core->isLeader()) << "should be elected without waiting for a timeout";
 }
 
 TEST_F(QuorumCoreTest, RetriesASplitVoteQuicklyWhenTheThirdVoterIsDown) {
   core->start(now);
-  core->onResponse(2, vote(1, 0, true), {.isGranted = true}, now);
+  core->onResponse(2, vote(1, 0, /*isPreVote=*/true), {.isGranted = true}, now);
   ASSERT_EQ(core->role(), Role::Candidate);
   for (const bool isGoneFirst : {true, false}) {
-    if (isGoneFirst) core->onNoResponse(3, vote(1, core->epoch()), true, now);
+    if (isGoneFirst) core->onNoResponse(3, vote(1, core->epoch()), /*isRefused=*/true, now);
     core->onResponse(2, vote(1, core->epoch()), {.known = {-1, core->epoch()}}, now);
-    if (!isGoneFirst) core->onNoResponse(3, vote(1, core->epoch()), true, now);
+    if (!isGoneFirst) core->onNoResponse(3, vote(1, core->epoch()), /*isRefused=*/true, now);
     EXPECT_LE(core->nextTick(), now + 100ms);
     now += 100ms;
     core->tick(now);
     EXPECT_EQ(core->role(), Role::Prospective);
-    core->onResponse(2, vote(1, core->epoch(), true), {.known = {-1, core->epoch()}, .isGranted = true}, now);
+    core->onResponse(2, vote(1, core->epoch(), /*isPreVote=*/true), {.known = {-1, core->epoch()}, .isGranted = true},
+                     now);
     ASSERT_EQ(core->role(), Role::Candidate);
   }
 }
@@ -269,8 +271,8 @@ TEST_F(QuorumCoreTest, AfterMutualPreVotesOneNodeWaitsForTheOthersVoteRequest) {
   restart();
   setVoters({{.id = 0}, {.id = 1}, {.id = 2}});
   core->start(now);
-  EXPECT_TRUE(core->onVote(vote(0, 0, true), now).isGranted);
-  core->onResponse(0, vote(1, 0, true), {.isGranted = true}, now);
+  EXPECT_TRUE(core->onVote(vote(0, 0, /*isPreVote=*/true), now).isGranted);
+  core->onResponse(0, vote(1, 0, /*isPreVote=*/true), {.isGranted = true}, now);
   now += 150ms;
   core->tick(now);
   EXPECT_EQ(core->role(), Role::Prospective);
@@ -300,7 +302,7 @@ TEST_F(QuorumCoreTest, RejectsRequestsWithImpossibleEpochsIdsOrOffsets) {
   const auto expectRejected = [this](std::int32_t sender, std::int32_t epoch, ErrorCode error) {
     SCOPED_TRACE(testing::Message() << "node " << sender << ", epoch " << epoch);
     EXPECT_EQ(core->onVote(vote(sender, epoch), now).error, error);
-    EXPECT_EQ(core->onVote(vote(sender, epoch, true), now).error, error);
+    EXPECT_EQ(core->onVote(vote(sender, epoch, /*isPreVote=*/true), now).error, error);
     EXPECT_EQ(core->onBeginEpoch({.leadership = {sender, epoch}}, now).error, error);
     EXPECT_EQ(core->onEndEpoch({.leadership = {sender, epoch}}, now).error, error);
   };
@@ -318,13 +320,14 @@ TEST_F(QuorumCoreTest, RejectsRequestsWithImpossibleEpochsIdsOrOffsets) {
 TEST_F(QuorumCoreTest, ANodeThatIsFarBehindLearnsTheEpochFromAResponse) {
   core->start(now);
   for (const Leadership known : {Leadership{2, INT32_MAX - 1}, Leadership{-1, kMaxCredibleEpoch + 1}}) {
-    core->onResponse(2, vote(1, 0, true), {.error = ErrorCode::FencedLeaderEpoch, .known = known}, now);
+    core->onResponse(2, vote(1, 0, /*isPreVote=*/true), {.error = ErrorCode::FencedLeaderEpoch, .known = known}, now);
     core->onResponse(2, EpochResponse{.known = known}, now);
     core->onResponse(2, FetchRequest(), {.known = known}, now);
     EXPECT_FALSE(core->onResponse(2, SnapshotRequest(), {.known = known}, now));
     EXPECT_EQ(core->epoch(), 0);
   }
-  core->onResponse(2, vote(1, 0, true), {.error = ErrorCode::FencedLeaderEpoch, .known = {2, 5'000'000}}, now);
+  core->onResponse(2, vote(1, 0, /*isPreVote=*/true), {.error = ErrorCode::FencedLeaderEpoch, .known = {2, 5'000'000}},
+                   now);
   EXPECT_EQ(core->leadership(), (Leadership{2, 5'000'000}));
 }
 
@@ -352,10 +355,10 @@ TEST_F(QuorumCoreTest, IgnoresImpossibleTruncationsAndSnapshots) {
 }
 
 TEST_F(QuorumCoreTest, AbstainsUntilALeaderHasOutlastedItsTimeoutWithoutThisNode) {
-  restart({}, true);
+  restart({}, /*abstains=*/true);
   core->start(now);
   EXPECT_EQ(std::get<FetchRequest>(take<Send>().at(0).request).replica.id, -1);
-  EXPECT_FALSE(core->onVote(vote(2, 3, true), now).isGranted);
+  EXPECT_FALSE(core->onVote(vote(2, 3, /*isPreVote=*/true), now).isGranted);
   EXPECT_FALSE(core->onVote(vote(2, 4), now).isGranted);
   (void)core->onBeginEpoch({.leadership = {2, 4}}, now);
   // The second response is late, which proves nothing about the leader.

@@ -22,10 +22,10 @@ TEST_P(RestartedReplica, ARecoveredVoteSurvivesALaterPowerLoss) {
   replica.driver().serve(VoteRequest{.epoch = 5, .candidate = {.id = 2}}, [](const VoteResponse&) {});
   scheduler.pass(200ms);
   ASSERT_TRUE(scheduler.trace().isGood());
-  replica.kill(false);
+  replica.kill(/*losesPower=*/false);
   ASSERT_TRUE(replica.start());
   const ElectionState found = replica.storedState();
-  replica.kill(true);
+  replica.kill(/*losesPower=*/true);
   EXPECT_EQ(replica.storedState(), found);
 }
 
@@ -34,9 +34,9 @@ TEST_P(RestartedReplica, ARecoveredTruncationSurvivesALaterPowerLoss) {
   ASSERT_TRUE(replica.log().appendLeaderChange(1, 1, {}));
   ASSERT_TRUE(replica.log().syncNow());
   ASSERT_TRUE(replica.log().truncateTo(0));
-  replica.kill(false);
+  replica.kill(/*losesPower=*/false);
   ASSERT_TRUE(replica.start());
-  replica.kill(true);
+  replica.kill(/*losesPower=*/true);
   ASSERT_TRUE(replica.start());
   EXPECT_EQ(replica.log().end().offset, 0);
 }

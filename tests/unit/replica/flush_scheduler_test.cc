@@ -62,9 +62,9 @@ TEST_F(Flushing, AFailedFlushFailsItsRequestsAndRefusesNewOnesUntilARetrySucceed
   leadWith({.flushMessages = 1});
   worker_.hold = true;
   append(batchOf({}), 1);
-  disk_.failSyncs(true);
+  disk_.failSyncs(/*fail=*/true);
   worker_.release();
-  disk_.failSyncs(false);
+  disk_.failSyncs(/*fail=*/false);
   append(batchOf({}));
   EXPECT_EQ(appended_.at(0).error.code(), ErrorCode::KafkaStorageError);
   EXPECT_EQ(appended_.at(1).error.code(), ErrorCode::KafkaStorageError);

@@ -24,26 +24,26 @@ class FollowerAtLogStart : public testing::Test {
 };
 
 TEST_F(FollowerAtLogStart, ForgetsProducersThatANewLeaderCannotConfirm) {
-  EXPECT_EQ(apply(1, false), FollowResult::Truncated);
+  EXPECT_EQ(apply(1, /*hasMatched=*/false), FollowResult::Truncated);
   EXPECT_FALSE(knowsProducer());
   EXPECT_EQ(log_->logEndOffset(), 3);
-  EXPECT_EQ(apply(1, false), FollowResult::Appended) << "the log should be truncated only once";
+  EXPECT_EQ(apply(1, /*hasMatched=*/false), FollowResult::Appended) << "the log should be truncated only once";
 }
 
 TEST_F(FollowerAtLogStart, KeepsProducersIfItsLogMatchedBeforeTheDeletion) {
-  EXPECT_EQ(apply(1, true), FollowResult::Appended);
+  EXPECT_EQ(apply(1, /*hasMatched=*/true), FollowResult::Appended);
   EXPECT_TRUE(knowsProducer());
 }
 
 TEST_F(FollowerAtLogStart, KeepsProducersIfItsLastRecordCameFromThisLeader) {
-  EXPECT_EQ(apply(0, false), FollowResult::Appended);
+  EXPECT_EQ(apply(0, /*hasMatched=*/false), FollowResult::Appended);
   EXPECT_TRUE(knowsProducer());
 }
 
 TEST_F(FollowerAtLogStart, AdoptsTheLogStartEvenIfItsDiskIsFull) {
   response_.records = BufferChain(log::test::keyed("a=1", {.baseOffset = 3, .partitionLeaderEpoch = 0}));
   disk_.setSpace(0);
-  EXPECT_EQ(follow(*log_.log, 0, true, response_, 0).error().code(), ErrorCode::KafkaStorageError);
+  EXPECT_EQ(follow(*log_.log, 0, /*hasMatched=*/true, response_, 0).error().code(), ErrorCode::KafkaStorageError);
   EXPECT_EQ(log_->logStartOffset(), 3);
 }
 
@@ -53,12 +53,12 @@ TEST_F(FollowerAtLogStart, StartsOverOnlyIfTheTruncatedRecordsMayHaveReplacedOth
     log::test::store(*log_.log, log::test::keyed(batch));
     ASSERT_TRUE(log_->roll(0));
   }
-  (void)log_->planCleaning(4, true, 0);
+  (void)log_->planCleaning(4, /*isFullyReplicated=*/true, 0);
   response_.logStartOffset = 0;
   response_.divergingEpoch.epoch = 0;
   for (const auto& [end, kept] : {std::pair(4, 4), std::pair(3, 0)}) {
     response_.divergingEpoch.endOffset = end;
-    EXPECT_EQ(apply(1, false), FollowResult::Truncated);
+    EXPECT_EQ(apply(1, /*hasMatched=*/false), FollowResult::Truncated);
     EXPECT_EQ(log_->logEndOffset(), kept);
   }
 }
@@ -71,7 +71,7 @@ class FollowerAtGap : public FollowerAtLogStart {
     response_.highWatermark = 9;
     response_.snapshotId.endOffset = deletionsGoneBelow;
     response_.records = BufferChain(log::test::keyed("a=1", {.baseOffset = 5, .partitionLeaderEpoch = 0}));
-    return follow(*log_.log, 0, true, response_, 0, mayMissDeletions).value();
+    return follow(*log_.log, 0, /*hasMatched=*/true, response_, 0, mayMissDeletions).value();
   }
 };
 
@@ -92,15 +92,15 @@ TEST_F(FollowerAtGap, StartsOverIfItLacksOne) { EXPECT_EQ(fetch(4), FollowResult
 TEST_F(FollowerAtGap, StartsOverIfTheLeaderDoesNotSay) { EXPECT_EQ(fetch(-1), FollowResult::Emptied); }
 
 TEST_F(FollowerAtGap, AFreshCopyNotesTheMissingDeletionsBeforeItAppends) {
-  EXPECT_EQ(fetch(4, false), FollowResult::Postponed);
+  EXPECT_EQ(fetch(4, /*mayMissDeletions=*/false), FollowResult::Postponed);
   EXPECT_EQ(log_->logEndOffset(), 3);
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 4);
-  EXPECT_EQ(fetch(4, false), FollowResult::Appended);
+  EXPECT_EQ(fetch(4, /*mayMissDeletions=*/false), FollowResult::Appended);
 }
 
 TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {
   const auto expectRejected = [this](const protocol::FetchResponse::PartitionData& response) {
-    EXPECT_FALSE(follow(*log_.log, 0, true, response, 0));
+    EXPECT_FALSE(follow(*log_.log, 0, /*hasMatched=*/true, response, 0));
     EXPECT_EQ(log_->logStartOffset(), 0);
     EXPECT_EQ(log_->logEndOffset(), 3);
   };
@@ -141,7 +141,7 @@ TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
   header.store(bytes.data());
   protocol::FetchResponse::PartitionData response;
   response.records = BufferChain(Buffer::adopt(std::move(bytes)));
-  EXPECT_EQ(follow(*log_.log, 0, true, response, 0), FollowResult::Appended);
+  EXPECT_EQ(follow(*log_.log, 0, /*hasMatched=*/true, response, 0), FollowResult::Appended);
   EXPECT_EQ(log_->logEndOffset(), header.nextOffset());
   EXPECT_TRUE(disk_.has(fmt::format("{}/{:020}.log", log_->directory(), kJump)));
 }
@@ -149,24 +149,24 @@ TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
 TEST_F(FollowerAtLogStart, KeepsItsOffsetsInOrderWhateverTheLeaderReports) {
   response_.logStartOffset = INT64_MAX;
   response_.highWatermark = INT64_MAX;
-  ASSERT_EQ(apply(0, true), FollowResult::Appended);
+  ASSERT_EQ(apply(0, /*hasMatched=*/true), FollowResult::Appended);
   response_.logStartOffset = INT64_MIN;
   response_.highWatermark = INT64_MIN;
-  ASSERT_EQ(apply(0, true), FollowResult::Appended);
+  ASSERT_EQ(apply(0, /*hasMatched=*/true), FollowResult::Appended);
   EXPECT_EQ(log_->logStartOffset(), 3);
   EXPECT_EQ(log_->highWatermark(), 3);
   response_.divergingEpoch.epoch = 0;
   response_.divergingEpoch.endOffset = 1;
-  ASSERT_EQ(apply(0, true), FollowResult::Truncated);
+  ASSERT_EQ(apply(0, /*hasMatched=*/true), FollowResult::Truncated);
   EXPECT_EQ(log_->logStartOffset(), 0);
   EXPECT_EQ(log_->logEndOffset(), 0);
 }
 
 TEST_F(FollowerAtLogStart, AnOldSnapshotDoesNotRestoreForgottenProducers) {
   ASSERT_TRUE(log_->close());
-  log_.log = log::test::LogUnderTest(disk_, {}, true).log;
+  log_.log = log::test::LogUnderTest(disk_, {}, /*clean=*/true).log;
   ASSERT_TRUE(knowsProducer());
-  ASSERT_EQ(apply(1, false), FollowResult::Truncated);
+  ASSERT_EQ(apply(1, /*hasMatched=*/false), FollowResult::Truncated);
   log_.log = log::test::LogUnderTest(disk_).log;
   EXPECT_FALSE(knowsProducer());
 }

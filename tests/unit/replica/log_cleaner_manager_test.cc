@@ -198,7 +198,7 @@ TEST_F(Cleaning, SyncsTheMarkerThatLetsARecordReplaceAnother) {
   log::test::store(host(0), keyed("a=2", log::test::inTransaction(7)));
   ASSERT_TRUE(host(0).roll(kNow));
   ASSERT_TRUE(host(0).flush());
-  log::test::store(host(0), log::test::marker(7, true));
+  log::test::store(host(0), log::test::marker(7, /*isCommit=*/true));
   startCleaner();
   loop_.advance(Millis(1000));
   ASSERT_EQ(contentOf(host(0)), "1:a=2 2:commit");

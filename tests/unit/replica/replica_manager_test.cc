@@ -71,7 +71,7 @@ TEST_F(ReplicaManagerTest, AFollowerServesConsumersUpToItsHighWatermarkWhileItIs
   ASSERT_EQ(fetched_.size(), 1U);
   EXPECT_FALSE(fetched_[0].at(0).records.empty());
 
-  EXPECT_EQ(manager_->listOffset(kOrders, -1, {}, {}, true).value().offset, 3);
+  EXPECT_EQ(manager_->listOffset(kOrders, -1, {}, {}, /*acceptsFollower=*/true).value().offset, 3);
   ASSERT_TRUE(manager_->find(kOrders)->log().advanceLogStartOffset(1));
   fetch({.acceptsFollower = true}, 0);
   EXPECT_EQ(fetched_.back().at(0).error, ErrorCode::OffsetOutOfRange);
@@ -106,7 +106,7 @@ TEST_F(ReplicaManagerTest, AFollowerThatDivergesAtTheLeadersLogStartKeepsNothing
   response.divergingEpoch.endOffset = 3;
   response.logStartOffset = 3;
   log::PartitionLog& log = manager_->find(kOrders)->log();
-  ASSERT_TRUE(follow(log, 1, false, response, 0));
+  ASSERT_TRUE(follow(log, 1, /*hasMatched=*/false, response, 0));
   EXPECT_EQ(log.logStartOffset(), 3);
   EXPECT_EQ(log.sizeInBytes(), 0U);
 }

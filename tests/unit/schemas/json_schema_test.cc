@@ -113,9 +113,9 @@ TEST(JsonFormat, RefusesMalformedSchemas) {
 
 TEST(JsonFormat, KeepsOrderAndDigits) {
   const auto schema = jsonSchema(" 'title': 'T',\n 'maximum': 1.50");
-  EXPECT_EQ(schema->text(false), R"({"title":"T","maximum":1.50})");
-  EXPECT_EQ(schema->text(true), R"({"maximum":1.50,"title":"T"})");
-  EXPECT_EQ(jsonSchema("'b':0,'a':[1e3,1.5e1,0.0000001,1e-6,-0.0,-120e-1,0e2],'b':1")->text(false),
+  EXPECT_EQ(schema->text(/*normalize=*/false), R"({"title":"T","maximum":1.50})");
+  EXPECT_EQ(schema->text(/*normalize=*/true), R"({"maximum":1.50,"title":"T"})");
+  EXPECT_EQ(jsonSchema("'b':0,'a':[1e3,1.5e1,0.0000001,1e-6,-0.0,-120e-1,0e2],'b':1")->text(/*normalize=*/false),
             R"({"b":1,"a":[1E+3,15,1E-7,0.000001,0.0,-12.0,0E+2]})")
       << "as Jackson prints it";
   EXPECT_EQ(schema->recordName({}), "T");

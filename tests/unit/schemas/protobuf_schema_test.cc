@@ -24,18 +24,19 @@ TEST(ProtobufFormat, EachFormKeepsTheIndexesThatJavaGivesIt) {
     repeated .shop.Order.ByNameEntry by_name = 1 [json_name = "byName"]; optional .shop.Order.B last_b = 2;
     message A {} message ByNameEntry { option map_entry = true; string key = 1; A value = 2; } message B {} })";
   const auto counted = proto(withEntry);
-  EXPECT_THAT(counted->text(false),
+  EXPECT_THAT(counted->text(/*normalize=*/false),
               testing::ContainsRegex("message A .*message ByNameEntryPlaceholder .*message B .*map<"));
-  for (const std::string& form : {fromProtoc, withEntry, counted->text(false), counted->serialized()}) {
+  for (const std::string& form : {fromProtoc, withEntry, counted->text(/*normalize=*/false), counted->serialized()}) {
     const auto schema = proto(form);
-    EXPECT_EQ(schema->text(false), counted->text(false));
+    EXPECT_EQ(schema->text(/*normalize=*/false), counted->text(/*normalize=*/false));
     EXPECT_EQ(schema->findMessage("shop.Order.B").value(), (MessagePath{0, 2}));
     EXPECT_EQ(schema->recordName({0, 2}), "shop.Order.B");
     EXPECT_FALSE(schema->toJson({}, {0, 1}, 9));
   }
-  EXPECT_EQ(counted->text(true), source->text(true));
+  EXPECT_EQ(counted->text(/*normalize=*/true), source->text(/*normalize=*/true));
   EXPECT_EQ(verdict(source, counted), "OK");
-  for (const std::string& form : {source->text(false), source->text(true), source->serialized()}) {
+  for (const std::string& form :
+       {source->text(/*normalize=*/false), source->text(/*normalize=*/true), source->serialized()}) {
     const auto schema = proto(form);
     EXPECT_EQ(schema->identity(), source->identity());
     EXPECT_EQ(schema->findMessage("shop.Order.B").value(), (MessagePath{0, 1}));
@@ -77,8 +78,8 @@ TEST(ProtobufFormat, TakesJavasEntryNamesAndPublicImportWrappers) {
   const std::string text = "syntax = 'proto3'; message M { map<bool, M> byId = 1; }";
   EXPECT_EQ(proto("syntax = 'proto3'; message M { repeated byIdEntry byId = 1;"
                   "message byIdEntry { option map_entry = true; bool key = 1; M value = 2; } }")
-                ->text(false),
-            proto(text)->text(false));
+                ->text(/*normalize=*/false),
+            proto(text)->text(/*normalize=*/false));
   EXPECT_EQ(proto("import public 'm.proto';", {{"m.proto", text}})->recordName({0}), "M");
 }
 
@@ -125,7 +126,7 @@ TEST(ProtobufFormat, LimitsASchemaTogetherWithItsImports) {
 TEST(ProtobufFormat, KeepsCustomOptionsThatResembleMapEntry) {
   KLAMM_NEEDS_PROTOBUF;
   for (const std::string option : {"(my.FooMessageOptions.map_entry) = true", "(x) = { a: 1; option map_entry: 1 }"})
-    EXPECT_THAT(proto("message A { option " + option + "; }")->text(false), HasSubstr("map_entry"));
+    EXPECT_THAT(proto("message A { option " + option + "; }")->text(/*normalize=*/false), HasSubstr("map_entry"));
 }
 
 // A registry compares new schemas with the stored text, so this form must not change.
@@ -168,16 +169,16 @@ service S {
 
 TEST(ProtobufFormat, PrintsEveryDeclaration) {
   KLAMM_NEEDS_PROTOBUF;
-  EXPECT_EQ(proto(kPrintedProto)->text(false), kPrintedProto);
-  EXPECT_EQ(proto(proto(kPrintedProto)->serialized())->text(false), kPrintedProto);
+  EXPECT_EQ(proto(kPrintedProto)->text(/*normalize=*/false), kPrintedProto);
+  EXPECT_EQ(proto(proto(kPrintedProto)->serialized())->text(/*normalize=*/false), kPrintedProto);
 }
 
 TEST(ProtobufFormat, NormalizingSortsFields) {
   KLAMM_NEEDS_PROTOBUF;
   const auto sorted = proto("message M { optional bool a = 1; optional bool b = 2; } enum E { X = 5; Y = 1; Z = 2; }");
   const auto other = proto("message M { optional bool b = 2; optional bool a = 1; } enum E { X = 5; Z = 2; Y = 1; }");
-  EXPECT_NE(other->text(false), sorted->text(false));
-  EXPECT_EQ(other->text(true), sorted->text(false));
+  EXPECT_NE(other->text(/*normalize=*/false), sorted->text(/*normalize=*/false));
+  EXPECT_EQ(other->text(/*normalize=*/true), sorted->text(/*normalize=*/false));
 }
 
 TEST(ProtobufFormat, KnowsTheFilesThatClientsNeverRegister) {

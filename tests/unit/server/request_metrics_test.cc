@@ -14,8 +14,8 @@ TEST(RequestMetrics, CountsOnlyTheErrorsThatAVersionCarries) {
   partitions.resize(3);
   partitions[0].errorCode = ErrorCode::OffsetOutOfRange;
   partitions[2].errorCode = ErrorCode::OffsetOutOfRange;
-  EXPECT_EQ(errorsIn(protocol::asMessage(response), 6), (ErrorCounts{{ErrorCode::OffsetOutOfRange, 2}}));
-  EXPECT_EQ(errorsIn(protocol::asMessage(response), 7),
+  EXPECT_EQ(errorsIn(protocol::asMessage(response), /*version=*/6), (ErrorCounts{{ErrorCode::OffsetOutOfRange, 2}}));
+  EXPECT_EQ(errorsIn(protocol::asMessage(response), /*version=*/7),
             (ErrorCounts{{ErrorCode::OffsetOutOfRange, 2}, {ErrorCode::FetchSessionIdNotFound, 1}}));
 }
 

@@ -70,9 +70,9 @@ class ServerTest : public testing::Test {
     if (cut) bytes.resize(bytes.size() - 3);
     return Buffer::adopt(std::move(bytes));
   }
-  static Buffer heartbeat(std::int32_t correlation) { return frame(ApiKey::Heartbeat, 0, correlation); }
+  static Buffer heartbeat(std::int32_t correlation) { return frame(ApiKey::Heartbeat, /*version=*/0, correlation); }
   static Buffer apiVersionsFrom(std::string_view clientId) {
-    const Buffer anonymous = frame(ApiKey::ApiVersions, 0, 1);
+    const Buffer anonymous = frame(ApiKey::ApiVersions, /*version=*/0, 1);
     std::vector<std::byte> bytes(anonymous.data(), anonymous.data() + anonymous.size() - 2);
     bytes.insert(bytes.end(), {std::byte{0}, static_cast<std::byte>(clientId.size())});
     for (const char c : clientId) bytes.push_back(static_cast<std::byte>(c));
@@ -93,7 +93,7 @@ class ServerTest : public testing::Test {
   void respond() {
     ResponseSlot slot = std::move(parked.front());
     parked.erase(parked.begin());
-    slot.respond(protocol::HeartbeatResponse{}, 0);
+    slot.respond(protocol::HeartbeatResponse{}, /*version=*/0);
     loop_.runPosted();
   }
 
@@ -111,7 +111,7 @@ TEST_F(ServerTest, ALoginMustEndInTimeHoweverBusyItsConnectionIs) {
   options_.listeners.front().protocol = SecurityProtocol::SaslPlaintext;
   const auto connection = client();
   for (int second = 0; second < 36 && !connection->isClosed(); ++second) {
-    connection->receive(frame(ApiKey::ApiVersions, 99, second));  // the one request that may be repeated
+    connection->receive(frame(ApiKey::ApiVersions, /*version=*/99, second));  // the one request that may be repeated
     loop_.advance(std::chrono::seconds(1));
   }
   EXPECT_TRUE(connection->isClosed());
@@ -120,7 +120,7 @@ TEST_F(ServerTest, ALoginMustEndInTimeHoweverBusyItsConnectionIs) {
 
 TEST_F(ServerTest, ThePrivateApiIsUnsupportedByDefault) {
   const auto connection = client();
-  connection->receive(frame(protocol::kPrivateApiKey, 0, 1));
+  connection->receive(frame(protocol::kPrivateApiKey, /*version=*/0, 1));
   EXPECT_TRUE(connection->isClosed());
   EXPECT_TRUE(connection->sent.empty());
 }
@@ -138,15 +138,15 @@ TEST_F(ServerTest, ServesTheRequestsOfAConnectionOneByOneInOrder) {
 
 TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder) {
   const auto connection = client();
-  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::Produce, 3, i));
-  connection->receive(frame(ApiKey::ApiVersions, 0, 4));
+  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::Produce, /*version=*/3, i));
+  connection->receive(frame(ApiKey::ApiVersions, /*version=*/0, 4));
   parked.reserve(3);
   for (std::size_t i = 0; i < 2; ++i) {
     ASSERT_EQ(parked.size(), i + 1);
     parked[i].admitNextProduce();
     loop_.runPosted();
   }
-  parked.at(2).respond(protocol::HeartbeatResponse{}, 0);
+  parked.at(2).respond(protocol::HeartbeatResponse{}, /*version=*/0);
   loop_.runPosted();
   EXPECT_TRUE(connection->sent.empty());
   respond();
@@ -162,7 +162,7 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
 TEST_F(ServerTest, AThrottledProduceStopsTheOverlapButNotTheResponses) {
   const auto connection = client();
   parked.reserve(3);
-  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::Produce, 3, i));
+  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::Produce, /*version=*/3, i));
   parked.at(0).admitNextProduce();
   loop_.runPosted();
   parked.at(1).throttle(Millis(500));
@@ -179,7 +179,7 @@ TEST_F(ServerTest, AThrottledProduceStopsTheOverlapButNotTheResponses) {
 
 TEST_F(ServerTest, AHalfClosedConnectionStaysOpenUntilItsProduceCompletes) {
   const auto connection = client();
-  connection->receive(frame(ApiKey::Produce, 3, 1));
+  connection->receive(frame(ApiKey::Produce, /*version=*/3, 1));
   parked.back().admitNextProduce();
   connection->handler->onPeerEnded(*connection);
   EXPECT_TRUE(connection->isPaused());
@@ -193,7 +193,7 @@ TEST_F(ServerTest, AtMostSixteenProduceRequestsOverlap) {
   const auto connection = client();
   parked.reserve(20);
   for (int i = 1; i <= 20; ++i) {
-    connection->receive(frame(ApiKey::Produce, 3, i));
+    connection->receive(frame(ApiKey::Produce, /*version=*/3, i));
     parked.back().admitNextProduce();
     loop_.runPosted();
   }
@@ -204,7 +204,7 @@ TEST_F(ServerTest, AtMostSixteenProduceRequestsOverlap) {
 
 TEST_F(ServerTest, DoesNotPauseReadingForImmediateResponses) {
   const auto connection = client();
-  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::ApiVersions, 0, i));
+  for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::ApiVersions, /*version=*/0, i));
   EXPECT_EQ(connection->sent.size(), 3U);
   EXPECT_FALSE(connection->isPaused());
 }
@@ -237,9 +237,10 @@ TEST_F(ServerTest, ToleratesAResponseAfterTheServerIsDestroyed) {
 
 TEST_F(ServerTest, ClosesAndLogsOnceOnUnknownUnsupportedOrTruncatedRequests) {
   for (const Buffer& bad :
-       {frame(static_cast<ApiKey>(999), 0, 1), frame(static_cast<ApiKey>(-1), 0, 1), frame(ApiKey::Produce, 9, 1),
-        frame(ApiKey::Heartbeat, 99, 1), frame(ApiKey::Heartbeat, -1, 1), frame(ApiKey::Heartbeat, 0, 1, true),
-        Buffer(), frame(ApiKey::LeaveGroup, 0, 1)}) {
+       {frame(static_cast<ApiKey>(999), /*version=*/0, 1), frame(static_cast<ApiKey>(-1), /*version=*/0, 1),
+        frame(ApiKey::Produce, /*version=*/9, 1), frame(ApiKey::Heartbeat, /*version=*/99, 1),
+        frame(ApiKey::Heartbeat, -1, 1), frame(ApiKey::Heartbeat, /*version=*/0, 1, /*cut=*/true), Buffer(),
+        frame(ApiKey::LeaveGroup, /*version=*/0, 1)}) {
     lines_.clear();
     const auto connection = client();
     connection->receive(bad);
@@ -256,18 +257,18 @@ TEST_F(ServerTest, ClosesAndLogsOnceOnUnknownUnsupportedOrTruncatedRequests) {
 
 TEST_F(ServerTest, AnUnsupportedApiVersionsRequestGetsAVersion0ResponseWithTheSupportedRange) {
   const auto connection = client();
-  connection->receive(frame(ApiKey::ApiVersions, 99, 7));
+  connection->receive(frame(ApiKey::ApiVersions, /*version=*/99, 7));
   ASSERT_EQ(connection->sent.size(), 1U);
   EXPECT_EQ(correlationOf(connection->sent[0]), 7);
   const Buffer bytes = std::get<Buffer>(connection->sent[0].parts().front());
-  const auto response = protocol::decode<protocol::ApiVersionsResponse>(bytes.slice(8), 0);
+  const auto response = protocol::decode<protocol::ApiVersionsResponse>(bytes.slice(8), /*version=*/0);
   ASSERT_TRUE(response);
   EXPECT_EQ(response->errorCode, ErrorCode::UnsupportedVersion);
   ASSERT_EQ(response->apiKeys.size(), 1U);
   EXPECT_EQ(response->apiKeys[0].apiKey, 18);
   EXPECT_EQ(response->apiKeys[0].maxVersion, 5);
   EXPECT_FALSE(connection->isClosed());
-  connection->receive(frame(ApiKey::ApiVersions, 0, 8));
+  connection->receive(frame(ApiKey::ApiVersions, /*version=*/0, 8));
   EXPECT_EQ(connection->sent.size(), 2U) << "the connection should stay open";
 }
 

@@ -36,12 +36,13 @@ TEST(FeatureLevels, AreParsedFromArguments) {
 }
 
 TEST(FeatureLevels, ListTheirDependencies) {
-  EXPECT_EQ(dependenciesText({"eligible.leader.replicas.version=1", "kraft.version=1", "metadata.version=33"}, false),
+  EXPECT_EQ(dependenciesText({"eligible.leader.replicas.version=1", "kraft.version=1", "metadata.version=33"},
+                             /*forStorage=*/false),
             "eligible.leader.replicas.version=1 requires:\n    metadata.version=23 (4.0-IV1)\n"
             "kraft.version=1 has no dependencies.\nmetadata.version=33 (4.4-IV2) has no dependencies.\n");
-  EXPECT_EQ(complaint([] { return dependenciesText({"group.version=7"}, false); }),
+  EXPECT_EQ(complaint([] { return dependenciesText({"group.version=7"}, /*forStorage=*/false); }),
             "No feature:group.version with feature level 7");
-  EXPECT_EQ(complaint([] { return dependenciesText({"group.version=7"}, true); }),
+  EXPECT_EQ(complaint([] { return dependenciesText({"group.version=7"}, /*forStorage=*/true); }),
             "Feature level 7 is not supported for feature group.version");
 }
 

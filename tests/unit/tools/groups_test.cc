@@ -11,12 +11,12 @@ namespace {
 // The tables below are copied from kafka-consumer-groups 4.3.1 for groups of the same shape.
 TEST(OffsetsTable, MatchesKafkasOutput) {
   GroupPartition row{.topic = "rec-c", .partition = 0, .committed = 1, .end = 7};
-  EXPECT_EQ(offsetsTable("rec-g1", {row}, false),
+  EXPECT_EQ(offsetsTable("rec-g1", {row}, /*verbose=*/false),
             "GROUP           TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             CONSUMER-ID    "
             " HOST            CLIENT-ID\n"
             "rec-g1          rec-c           0          1               7               6               -              "
             " -               -\n");
-  EXPECT_EQ(offsetsTable("rec-g1", {row}, true),
+  EXPECT_EQ(offsetsTable("rec-g1", {row}, /*verbose=*/true),
             "GROUP           TOPIC           PARTITION  LEADER-EPOCH    CURRENT-OFFSET  LOG-END-OFFSET  LAG            "
             " CONSUMER-ID     HOST            CLIENT-ID\n"
             "rec-g1          rec-c           0          -               1               7               6              "
@@ -29,7 +29,7 @@ TEST(OffsetsTable, WidensColumnsAndShowsUnknownValuesAsDashes) {
                      .consumerId = "console-consumer-ce346794-5a94-4054-b0ce-5261278cd5dc",
                      .host = "/127.0.0.1",
                      .clientId = "c"};
-  EXPECT_EQ(offsetsTable("a-group-with-a-long-name", {row}, false),
+  EXPECT_EQ(offsetsTable("a-group-with-a-long-name", {row}, /*verbose=*/false),
             "GROUP                    TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             "
             "CONSUMER-ID                                           HOST            CLIENT-ID\n"
             "a-group-with-a-long-name t               12         -               -               -               "
@@ -54,14 +54,14 @@ ConsumerGroupDescription twoMembers() {
 }
 
 TEST(MembersTable, MatchesKafkasOutput) {
-  EXPECT_EQ(membersTable(twoMembers(), false),
+  EXPECT_EQ(membersTable(twoMembers(), /*verbose=*/false),
             "GROUP                         CONSUMER-ID                                           GROUP-INSTANCE-ID "
             "HOST            CLIENT-ID        #PARTITIONS     \n"
             "rec-live-group-with-long-name inst1-26aece0c-1bff-4748-8224-11fa0212aa49            inst1             "
             "/127.0.0.1      console-consumer 2               \n"
             "rec-live-group-with-long-name console-consumer-ce346794-5a94-4054-b0ce-5261278cd5dc                   "
             "/127.0.0.1      console-consumer 1               \n");
-  EXPECT_EQ(membersTable(twoMembers(), true),
+  EXPECT_EQ(membersTable(twoMembers(), /*verbose=*/true),
             "GROUP                         CONSUMER-ID                                           GROUP-INSTANCE-ID "
             "HOST            CLIENT-ID        #PARTITIONS     CURRENT-EPOCH   CURRENT-ASSIGNMENT   TARGET-EPOCH    "
             "TARGET-ASSIGNMENT   \n"
@@ -75,10 +75,10 @@ TEST(MembersTable, MatchesKafkasOutput) {
 
 TEST(StateTable, MatchesKafkasOutput) {
   EXPECT_EQ(
-      stateTable(twoMembers(), false),
+      stateTable(twoMembers(), /*verbose=*/false),
       "GROUP                         COORDINATOR (ID)          ASSIGNMENT-STRATEGY  STATE                #MEMBERS\n"
       "rec-live-group-with-long-name 127.0.0.1:9092  (1)       range                Stable               2\n");
-  EXPECT_EQ(stateTable(twoMembers(), true),
+  EXPECT_EQ(stateTable(twoMembers(), /*verbose=*/true),
             "GROUP                         COORDINATOR (ID)          ASSIGNMENT-STRATEGY  STATE                "
             "GROUP-EPOCH     TARGET-ASSIGNMENT-EPOCH   #MEMBERS\n"
             "rec-live-group-with-long-name 127.0.0.1:9092  (1)       range                Stable               -       "

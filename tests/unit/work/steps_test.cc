@@ -75,7 +75,7 @@ TEST_F(StepsTest, AnExceptionReachesTheCallerAndEndsTheWork) {
 TEST_F(StepsTest, TheWorkerFinishesAndFreesLongOrHeavyWork) {
   slicer_.run(count(100, token_));
   while (slicer_.waiting() > 0) loop_.runPosted();
-  slicer_.run(count(0, token_, true));
+  slicer_.run(count(0, token_, /*isForced=*/true));
   EXPECT_EQ(done_, std::string(100, '.'));
   EXPECT_EQ(token_.use_count(), 5);
   worker_.release();

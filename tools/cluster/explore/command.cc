@@ -98,7 +98,7 @@ class ExploreCommand {
     for (int job = 0; job < jobs; ++job) workers.push_back(startThread([this] { work(); }));
     for (Thread& worker : workers) worker.join();
     const MutexLock lock(mutex_);
-    show("", true);
+    show("", /*stays=*/true);
     const explore::Report report = explorer_.report();
     print(arguments_.has("json") ? report.json() + "\n" : report.text());
     if (stop_.stopped() != 0) return stop_.exitCode();
@@ -139,7 +139,7 @@ class ExploreCommand {
       if (auto fault = explorer_.next()) {
         if (rewritesLine_)
           show(counter_ + (fault->kind == explore::FaultKind::None ? "without a fault" : fault->text()) + ": running",
-               false);
+               /*stays=*/false);
         return fault;
       }
       finished_.wait(mutex_);

@@ -90,7 +90,7 @@ class ExploreSession {
     client_ = explore::ownClient(call.at("client").get<std::map<std::string, std::string>>());
     cluster_.emplace(call.at("url").get<std::string>());
     trial_.emplace(*cluster_, client_, fault_);
-    if (!hasProgram_) trial_->open(true);
+    if (!hasProgram_) trial_->open(/*ownsMembers=*/true);
   }
 
   [[nodiscard]] Json run(const Json& call) {

@@ -71,7 +71,7 @@ RecordFormatter::RecordFormatter(const PropertyMap& properties, schemas::Decoder
   epoch_ = given.flag("print.epoch");
   headers_ = given.flag("print.headers");
   key_ = given.flag("print.key");
-  value_ = given.flag("print.value", true);
+  value_ = given.flag("print.value", /*byDefault=*/true);
   keySeparator_ = given.text("key.separator").value_or("\t");
   lineSeparator_ = given.text("line.separator").value_or("\n");
   headersSeparator_ = given.text("headers.separator").value_or(",");

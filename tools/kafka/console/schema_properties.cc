@@ -80,7 +80,7 @@ std::unique_ptr<schemas::Encoder> takeEncoder(std::string_view reader, PropertyM
   const auto type = schemaTypeOfClass(reader, "Reader");
   ConsoleProperties given(properties);
   const auto value = takeChoice(properties, "value", type, given.flag("use.latest.version"));
-  const auto key = takeChoice(properties, "key", type, false);
+  const auto key = takeChoice(properties, "key", type, /*usesLatest=*/false);
   if (!type && !key && !value && !properties.contains(schemas::kRegistryUrl)) return nullptr;
   if (!key && !value)
     throw UsageError("Set the reader property value.schema, value.schema.file, value.schema.id or use.latest.version");

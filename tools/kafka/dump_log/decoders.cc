@@ -100,9 +100,10 @@ RecordContents coordinatorRecord(Decoder decoder, const record::RecordView& reco
   if (keyInfo == nullptr)
     return {fmt::format("Unknown record type {} at offset {}, skipping.", *type, record.offset), {}};
   StoredMessage keyMessage(*keyInfo);
-  if (auto status = keyMessage.read(key.slice(2), 0); !status) return unreadable(record, status.error().context());
+  if (auto status = keyMessage.read(key.slice(2), /*version=*/0); !status)
+    return unreadable(record, status.error().context());
   RecordContents contents;
-  contents.key = fmt::format(R"({{"type":"{}","data":{}}})", *type, keyMessage.json(0));
+  contents.key = fmt::format(R"({{"type":"{}","data":{}}})", *type, keyMessage.json(/*version=*/0));
   if (!record.value) {
     contents.payload = "<DELETE>";
     return contents;

@@ -95,7 +95,7 @@ int runFeatures(const Arguments& arguments) {
   }
   if (verb == "feature-dependencies") {
     if (!arguments.has("feature")) throw UsageError("argument --feature is required");
-    print(dependenciesText(arguments.all("feature"), false));
+    print(dependenciesText(arguments.all("feature"), /*forStorage=*/false));
     return 0;
   }
   const auto node = arguments.int32("node-id");

@@ -183,9 +183,10 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
     }
   }
   if (fine)
-    print(fmt::format("Request succeeded for deleting offsets from group {}.\n\n{}", group, table.text(true)));
+    print(fmt::format("Request succeeded for deleting offsets from group {}.\n\n{}", group,
+                      table.text(/*padLast=*/true)));
   else
-    print("Encountered some partition-level error, see the follow-up details.\n\n" + table.text(true));
+    print("Encountered some partition-level error, see the follow-up details.\n\n" + table.text(/*padLast=*/true));
   return fine;
 }
 

@@ -314,7 +314,7 @@ bool resetShareOffsets(Admin& admin, const Arguments& arguments) {
   const ResetPlan plan{{group, planForShareGroup(admin, arguments, group)}};
   if (arguments.has("execute")) admin.alterShareGroupOffsets(group, plan.at(group)).all.get();
   if (arguments.has("export"))
-    exportPlan(plan, false);
+    exportPlan(plan, /*includesGroup=*/false);
   else
     printPlan(plan);
   return true;

@@ -175,7 +175,7 @@ std::string listTable(const std::vector<GroupListing>& groups, GroupListColumns 
     if (shown.state) row.push_back(group.state);
     table.add(std::move(row));
   }
-  return table.text(true);
+  return table.text(/*padLast=*/true);
 }
 
 std::string shareOffsetsTable(const std::string& group, const ShareGroupOffsets& offsets, bool verbose) {

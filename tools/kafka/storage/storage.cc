@@ -192,7 +192,7 @@ int runStorage(const Arguments& arguments) {
   else if (!arguments.has("feature"))
     throw UsageError("argument --feature/-f is required");
   else
-    print(dependenciesText(arguments.all("feature"), true));
+    print(dependenciesText(arguments.all("feature"), /*forStorage=*/true));
   return 0;
 }
 

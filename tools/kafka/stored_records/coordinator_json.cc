@@ -68,7 +68,8 @@ std::string coordinatorJson(CoordinatorRecords shown, std::optional<BytesView> k
   const auto* keyInfo = findRecord(range.log, MessageKind::CoordinatorKey, type);
   const auto* valueInfo = findRecord(range.log, MessageKind::CoordinatorValue, type);
   if (keyInfo == nullptr || valueInfo == nullptr) return {};
-  std::string text = fmt::format(R"({{"key":{{"type":{},"data":{}}},"value":)", type, fields(*keyInfo, *key, 0));
+  std::string text =
+      fmt::format(R"({{"key":{{"type":{},"data":{}}},"value":)", type, fields(*keyInfo, *key, /*version=*/0));
   if (!value) return text + "null}";
   const std::int16_t version = need(protocol::storedPrefix(*value));
   std::string data = fields(*valueInfo, *value, version);

@@ -33,9 +33,9 @@ class ParsedSchema {
   /// differences in the order of attributes.
   [[nodiscard]] virtual std::string text(bool normalize) const = 0;
   /// Returns a text that stays the same if a Java client parses the schema and prints it again.
-  [[nodiscard]] virtual std::string identity() const { return text(false); }
+  [[nodiscard]] virtual std::string identity() const { return text(/*normalize=*/false); }
   /// Returns the text for ?format=serialized: a descriptor in base64 for Protobuf, and otherwise text(false).
-  [[nodiscard]] virtual std::string serialized() const { return text(false); }
+  [[nodiscard]] virtual std::string serialized() const { return text(/*normalize=*/false); }
   /// Returns why this schema cannot read all data of `writer`, which has the same type. Each entry names a path and
   /// the change. Empty means compatible.
   [[nodiscard]] virtual std::vector<std::string> incompatibilities(const ParsedSchema& writer) const = 0;

@@ -461,9 +461,9 @@ bool namesMapEntry(const pb::UninterpretedOption::NamePart& name) {
 
 Result<ProtoFile> loadProto(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports,
                             bool normalize) {
-  ProtoLoader strict(true, normalize);
+  ProtoLoader strict(/*isStrict=*/true, normalize);
   auto loaded = strict.load(text, imports);
-  if (loaded && strict.droppedOptions()) loaded = ProtoLoader(false, normalize).load(text, imports);
+  if (loaded && strict.droppedOptions()) loaded = ProtoLoader(/*isStrict=*/false, normalize).load(text, imports);
   if (!loaded) return invalidSchema("invalid Protobuf schema: " + readUtf8(loaded.error().context()));
   return loaded;
 }

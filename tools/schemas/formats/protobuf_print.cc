@@ -73,7 +73,7 @@ class ProtoPrinter {
                 proto_.message_type()};
     scope.omitTypesOf(extended);
     extensions(extended, scope);
-    messages(scope, true);
+    messages(scope, /*all=*/true);
     for (int i = 0; i < file_.enum_type_count(); ++i) enumeration(*file_.enum_type(i));
     for (int i = 0; i < file_.service_count(); ++i) service(*file_.service(i));
     return std::move(out_);
@@ -202,7 +202,7 @@ class ProtoPrinter {
     scope.omitTypesOf(extended);
     for (const Field* member : fields) {
       if (member->real_containing_oneof()) continue;
-      if (declaresType(member)) messages(scope, false);
+      if (declaresType(member)) messages(scope, /*all=*/false);
       field(*member, scope);
     }
     // Clients that print a descriptor do not agree on the place of a oneof, so all come last.
@@ -217,13 +217,13 @@ class ProtoPrinter {
       line("extensions " + rangeText(range.start(), range.end() - 1, Field::kMaxNumber) +
            bracketed(optionsOf(range.options(), type.full_name())) + ";");
     extensions(extended, scope);
-    messages(scope, true);
+    messages(scope, /*all=*/true);
     for (int i = 0; i < type.enum_type_count(); ++i) enumeration(*type.enum_type(i));
   }
 
   void oneof(const pb::OneofDescriptor& choice, Scope& scope) {
     const auto members = ordered(fieldsOf(choice));
-    if (std::any_of(members.begin(), members.end(), declaresType)) messages(scope, false);
+    if (std::any_of(members.begin(), members.end(), declaresType)) messages(scope, /*all=*/false);
     open(fmt::format("oneof {}", choice.name()));
     optionLines(choice.options(), choice.full_name());
     for (const Field* member : members) field(*member, scope);
@@ -232,7 +232,7 @@ class ProtoPrinter {
 
   void extensions(const std::vector<const Field*>& fields, Scope& scope) {
     for (const Field* member : fields) {
-      if (declaresType(member)) messages(scope, false);
+      if (declaresType(member)) messages(scope, /*all=*/false);
       open(fmt::format("extend .{}", member->containing_type()->full_name()));
       field(*member, scope);
       close();
@@ -342,6 +342,8 @@ std::string typeOf(const Field& field) {
 
 std::string printProto(const pb::FileDescriptor& file, bool normalize) { return ProtoPrinter(file, normalize).print(); }
 
-std::string printProtoIdentity(const pb::FileDescriptor& file) { return ProtoPrinter(file, false, true).print(); }
+std::string printProtoIdentity(const pb::FileDescriptor& file) {
+  return ProtoPrinter(file, /*normalize=*/false, /*isForIdentity=*/true).print();
+}
 
 }  // namespace klamm::formats

@@ -153,10 +153,10 @@ ParseResult parseProtobuf(const serdes::SchemaSource& source) try {
   std::string normalizedText;
   if (loaded.countedMapEntries) {
     KLAMM_TRY_ASSIGN(const ProtoFile uncounted, loadProto(source.text, source.imports, /*normalize=*/true));
-    normalizedText = printProto(*uncounted.file, true);
+    normalizedText = printProto(*uncounted.file, /*normalize=*/true);
   }
   // Continue from the printed text. That refuses a descriptor that no .proto file yields, before a registry stores it.
-  if (const std::string text = printProto(*loaded.file, false); text != source.text) {
+  if (const std::string text = printProto(*loaded.file, /*normalize=*/false); text != source.text) {
     KLAMM_TRY_ASSIGN(loaded, loadProto(text, source.imports));
   }
   return std::make_shared<ProtobufFormat>(std::move(loaded), std::move(normalizedText));

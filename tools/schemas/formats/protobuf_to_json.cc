@@ -63,7 +63,7 @@ class WireReader {
         out.bytes = group(fieldTag + 1, depth + 1);
         break;
       default:
-        require(false);
+        require(/*holds=*/false);
     }
     return out;
   }

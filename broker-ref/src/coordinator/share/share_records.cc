@@ -63,8 +63,8 @@ void appendOrExtend(std::vector<StateBatch>& batches, const StateBatch& next) {
 }
 
 Result<Buffer> encodeStateValue(const ShareState& value, bool isUpdate) {
-  if (isUpdate) return protocol::encodeVersioned(convertUpdate<protocol::ShareUpdateValue>(value), 0);
-  return protocol::encodeVersioned(value, 0);
+  if (isUpdate) return protocol::encodeVersioned(convertUpdate<protocol::ShareUpdateValue>(value), /*version=*/0);
+  return protocol::encodeVersioned(value, /*version=*/0);
 }
 
 }  // namespace
@@ -110,7 +110,8 @@ Result<EncodedRecord> serialize(const ShareStateRecord& record) {
                                        .partition = record.key.partition.index};
   const std::int16_t type = record.isUpdate ? protocol::ShareUpdateKey::kApiKey : protocol::ShareSnapshotKey::kApiKey;
   EncodedRecord stored;
-  KLAMM_TRY_ASSIGN(stored.key, protocol::encodeStored(protocol::asMessage(key), type, 0));  // both have the same fields
+  KLAMM_TRY_ASSIGN(stored.key,
+                   protocol::encodeStored(protocol::asMessage(key), type, /*version=*/0));  // both have the same fields
   if (!record.value) return stored;
   KLAMM_TRY_ASSIGN(stored.value, encodeStateValue(*record.value, record.isUpdate));
   return stored;
@@ -120,7 +121,8 @@ Result<std::optional<ShareStateRecord>> deserializeShareState(const Buffer& key,
   KLAMM_TRY_ASSIGN(const std::int16_t type, protocol::storedPrefix(key));
   const bool isUpdate = type == protocol::ShareUpdateKey::kApiKey && value;
   if (!isUpdate && type != protocol::ShareSnapshotKey::kApiKey) return std::optional<ShareStateRecord>();
-  KLAMM_TRY_ASSIGN(const auto fields, protocol::decode<protocol::ShareSnapshotKey>(key.slice(sizeof(type)), 0));
+  KLAMM_TRY_ASSIGN(const auto fields,
+                   protocol::decode<protocol::ShareSnapshotKey>(key.slice(sizeof(type)), /*version=*/0));
   ShareStateRecord record{.key = {fields.groupId, {fields.topicId, fields.partition}}, .isUpdate = isUpdate};
   if (isUpdate) {
     KLAMM_TRY_ASSIGN(const auto update, protocol::decodeVersioned<protocol::ShareUpdateValue>(*value));

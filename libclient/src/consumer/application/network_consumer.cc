@@ -923,7 +923,7 @@ OffsetMap NetworkConsumer::positions() const {
 
 void NetworkConsumer::holdResets() {
   const MutexLock lock(shared_->mutex);
-  shared_->subscriptions.holdResets(true);
+  shared_->subscriptions.holdResets(/*holds=*/true);
 }
 
 OffsetMap NetworkConsumer::heldResets() const {

@@ -130,7 +130,7 @@ void ConsumerMembership::onRefused(const Error& error, TimePoint now) {
   const Error described = client::errorAbout(error, "heartbeat in group '" + settings_.groupId + "'");
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::ConsumerGroupHeartbeat, code);
   if (code == ErrorCode::UnsupportedVersion) {
-    const std::string releases = protocol::releasesWith(protocol::ApiKey::ConsumerGroupHeartbeat, 1);
+    const std::string releases = protocol::releasesWith(protocol::ApiKey::ConsumerGroupHeartbeat, /*version=*/1);
     failFatally(Error(code, "the cluster does not offer group.protocol=consumer, which needs " + releases +
                                 " and group.version 1; use group.protocol=classic"));
     return;

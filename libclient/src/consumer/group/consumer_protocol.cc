@@ -64,7 +64,7 @@ Result<MemberSubscription> decodeSubscription(const Buffer& bytes) {
   auto decoded = protocol::decodeVersioned<Message>(bytes, protocol::NewerVersions::ReadAsNewest);
   // segmentio/kafka-go labels its subscriptions as version 1, but writes the fields of version 0.
   if (!decoded && protocol::storedPrefix(bytes) == 1)
-    decoded = protocol::decode<Message>(bytes.slice(sizeof(std::int16_t)), 0);
+    decoded = protocol::decode<Message>(bytes.slice(sizeof(std::int16_t)), /*version=*/0);
   KLAMM_TRY_ASSIGN(Message message, std::move(decoded));
   MemberSubscription subscription;
   subscription.topics = std::move(message.topics);

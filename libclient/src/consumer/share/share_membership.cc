@@ -112,8 +112,9 @@ ShareMembership::Actions ShareMembership::onFailure(const Error& error, TimePoin
     epoch_ = 0;
     assign({});
   } else if (code == ErrorCode::UnsupportedVersion) {
-    actions.report = Error(code, "the cluster does not offer share groups; a share consumer needs " +
-                                     protocol::releasesWith(Request::kApiKey, 1) + ", with share.version 1 or higher");
+    actions.report =
+        Error(code, "the cluster does not offer share groups; a share consumer needs " +
+                        protocol::releasesWith(Request::kApiKey, /*version=*/1) + ", with share.version 1 or higher");
     leave();
   } else if (!client::isRetriableFailure(reaction)) {
     actions.report = client::errorAbout(error, "share group '" + settings_.groupId + "'");

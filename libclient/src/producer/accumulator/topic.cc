@@ -138,7 +138,7 @@ std::int32_t nextStickyPartition(const PartitionTable& table, bool adaptive, Ran
     picked = pickAmong(sample, onlyNear, adaptive, random);
   }
   if (!picked) picked = pickAmong(all, onlyNear, adaptive, random);
-  if (!picked && onlyNear) picked = pickAmong(all, false, adaptive, random);
+  if (!picked && onlyNear) picked = pickAmong(all, /*onlyNear=*/false, adaptive, random);
   return picked ? *picked : static_cast<std::int32_t>(random.below(all.size()));
 }
 

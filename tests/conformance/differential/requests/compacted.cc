@@ -18,7 +18,7 @@ constexpr int kBatches = 25;
 
 void fill(Peer& kafka, const std::string& topic, RandomChoices choices) {
   const auto write = [&](const Buffer& batch) {
-    const auto response = kafka.call(produceRequest(kafka, topic, 0, batch), 9);
+    const auto response = kafka.call(produceRequest(kafka, topic, 0, batch), /*version=*/9);
     if (response.responses.front().partitionResponses.front().errorCode != ErrorCode::None)
       throw std::runtime_error("cannot produce to a compacted topic on Apache Kafka");
   };

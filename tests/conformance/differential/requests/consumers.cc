@@ -31,11 +31,11 @@ constexpr std::size_t kGeneratedIdLength = 22;
 constexpr const char* kInvalidPattern = "(";
 
 DescribedGroup describedGroup(Peer& peer, const std::string& groupId) {
-  return peer.call(protocol::ConsumerGroupDescribeRequest{.groupIds = {groupId}}, 1).groups.front();
+  return peer.call(protocol::ConsumerGroupDescribeRequest{.groupIds = {groupId}}, /*version=*/1).groups.front();
 }
 
 auto classicGroup(Peer& peer, const std::string& groupId) {
-  return peer.call(protocol::DescribeGroupsRequest{.groups = {groupId}}, 5).groups.front();
+  return peer.call(protocol::DescribeGroupsRequest{.groups = {groupId}}, /*version=*/5).groups.front();
 }
 
 template <class Group, class Test>
@@ -241,7 +241,7 @@ void planAssignments(Peer& peer, const protocol::JoinGroupResponse& response, bo
     if (rank < 2) assignment.assignedPartitions.push_back({peer.name("t1"), {1 - rank}});
     if (rank == 0) assignment.assignedPartitions.push_back({peer.name("t2"), {0, 1}});
     if (hasUserData) assignment.userData = Buffer::copyOf("user data");
-    peer.words["share " + id] = protocol::encodeVersioned(assignment, 0)->text();
+    peer.words["share " + id] = protocol::encodeVersioned(assignment, /*version=*/0)->text();
     ++rank;
   }
 }
@@ -273,12 +273,12 @@ void transact(Peer& peer, protocol::TxnOffsetCommitRequest request, std::int16_t
                                                      .producerId = producer.producerId,
                                                      .producerEpoch = producer.producerEpoch,
                                                      .groupId = request.groupId},
-                    3);
+                    /*version=*/3);
   peer.send(kControl, request, version);
   peer.send(kControl,
             protocol::OffsetFetchRequest{
                 .groupId = request.groupId, .topics = {{{peer.name("t1"), {0, 1}}}}, .requireStable = true},
-            7);
+            /*version=*/7);
   peer.awaitResponses(kControl);
   (void)peer.call(protocol::EndTxnRequest{.transactionalId = id,
                                           .producerId = producer.producerId,

@@ -37,7 +37,7 @@ Buffer subscriptionTo(const Peer& peer, const std::string& topic) {
   if (topic.empty()) return Buffer::copyOf("no subscription");
   protocol::ConsumerProtocolSubscription subscription;
   subscription.topics = {peer.name(topic)};
-  return *protocol::encodeVersioned(subscription, 1);
+  return *protocol::encodeVersioned(subscription, /*version=*/1);
 }
 
 /// Creates the offsets topic and waits until all its partitions are loaded.
@@ -49,8 +49,8 @@ void awaitCoordinators(Peer& peer) {
   protocol::DescribeGroupsRequest describe;
   for (int i = 0; i < kGroups; ++i) describe.groups.push_back(peer.name(std::to_string(i)));
   for (int i = 0; i < kMaxTries; ++i) {
-    (void)peer.call(find, 4);
-    const auto groups = peer.call(describe, 5).groups;
+    (void)peer.call(find, /*version=*/4);
+    const auto groups = peer.call(describe, /*version=*/5).groups;
     if (std::all_of(groups.begin(), groups.end(),
                     [](const auto& described) { return described.errorCode == ErrorCode::None; }))
       return;
@@ -65,7 +65,7 @@ void passQueue(Peer& peer) {
   peer.awaitResponses(kControl);
   protocol::DescribeGroupsRequest request;
   request.groups = {peer.name("g1"), peer.name("g2")};
-  for (int i = 0; i < 2; ++i) (void)peer.call(request, 0);
+  for (int i = 0; i < 2; ++i) (void)peer.call(request, /*version=*/0);
 }
 
 /// When the group leader leaves, Kafka picks the next one in hash table order of random ids, so the brokers may differ.
@@ -384,7 +384,7 @@ Step GroupSteps::deleteOffsets() {
             request.groupId = peer.name(from);
             request.topics.emplace_back().name = peer.name(topic);
             for (std::int32_t i = 0; i < 3; ++i) request.topics.back().partitions.emplace_back().partitionIndex = i;
-            peer.send(kControl, request, 0);
+            peer.send(kControl, request, /*version=*/0);
           }};
 }
 

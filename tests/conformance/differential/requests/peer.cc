@@ -85,7 +85,7 @@ void Peer::sendFrame(const std::string& connection, const BufferChain& frame, st
 
 Socket Peer::connect() const {
   Socket connection = Socket::connect(broker_.port);
-  const auto frame = protocol::encodeRequest(protocol::ApiVersionsRequest{}, 0, 0, "harness");
+  const auto frame = protocol::encodeRequest(protocol::ApiVersionsRequest{}, /*version=*/0, 0, "harness");
   if (!frame || !exchangeOn(connection, *frame)) throw std::runtime_error(broker_.name + " did not respond");
   return connection;
 }

@@ -20,7 +20,7 @@ class RunnerTest : public ::testing::Test {
   }
   static Step write(std::int32_t partition, std::size_t records = 1) {
     return {"write " + std::to_string(partition), [=](Peer& peer) {
-              produce(peer, "t", partition, makeBatch(std::vector<std::int64_t>(records, 1'000), 1), 9);
+              produce(peer, "t", partition, makeBatch(std::vector<std::int64_t>(records, 1'000), 1), /*version=*/9);
             }};
   }
 

@@ -263,7 +263,8 @@ class SessionSteps {
     const auto count = static_cast<std::size_t>(choices_.between(1, 4));
     const auto size = static_cast<std::size_t>(choices_.between(1, 400));
     return {fmt::format("{} records of {} bytes are written to {}", count, size, where.text()), [=](Peer& peer) {
-              produce(peer, where.topic, where.partition, makeBatch(std::vector<std::int64_t>(count, 1'000), size), 9);
+              produce(peer, where.topic, where.partition, makeBatch(std::vector<std::int64_t>(count, 1'000), size),
+                      /*version=*/9);
             }};
   }
 
@@ -275,7 +276,7 @@ class SessionSteps {
               request.timeoutMs = 10'000;
               request.topics.emplace_back().name = peer.name(where.topic);
               request.topics.back().partitions.push_back({where.partition, offset});
-              peer.send("producer", request, 2);
+              peer.send("producer", request, /*version=*/2);
             }};
   }
 

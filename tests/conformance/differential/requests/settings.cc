@@ -110,20 +110,21 @@ std::pair<ErrorCode, std::string> submit(Peer& peer, const Change& change, bool 
     return std::pair(result.errorCode, result.errorMessage.value_or(""));
   };
   if (change.api == Api::IncrementalRequest)
-    return verdictOf(peer.call(requestFor<IncrementalRequest>(peer, change, validateOnly), 1).responses.at(0));
-  if (change.api == Api::Legacy)
     return verdictOf(
-        peer.call(requestFor<protocol::AlterConfigsRequest>(peer, change, validateOnly), 2).responses.at(0));
+        peer.call(requestFor<IncrementalRequest>(peer, change, validateOnly), /*version=*/1).responses.at(0));
+  if (change.api == Api::Legacy)
+    return verdictOf(peer.call(requestFor<protocol::AlterConfigsRequest>(peer, change, validateOnly), /*version=*/2)
+                         .responses.at(0));
   protocol::CreateTopicsRequest request{.timeoutMs = 10'000, .validateOnly = true};
   request.topics.push_back({.name = peer.name("new"), .numPartitions = 1, .replicationFactor = 1});
   for (const Edit& edit : change.edits) request.topics[0].configs.push_back({.name = edit.name, .value = edit.value});
-  return verdictOf(peer.call(request, 7).topics.at(0));
+  return verdictOf(peer.call(request, /*version=*/7).topics.at(0));
 }
 
 auto describe(Peer& peer, const std::vector<Resource>& resources, const Names& keys) {
   protocol::DescribeConfigsRequest request{.includeSynonyms = true};
   for (const Resource& resource : resources) request.resources.push_back({resource.type, resource.name(peer), keys});
-  return peer.call(request, 4).results;
+  return peer.call(request, /*version=*/4).results;
 }
 
 /// Apache Kafka responds to a change before its broker has applied it. A later change that is visible proves that the
@@ -135,7 +136,7 @@ void awaitChange(Peer& peer, const Change& change) {
   for (int round = 0; round < (change.resource.type == kBrokerResource ? 2 : 1); ++round) {
     const auto markerNumber = ++peer.numbers["marker"];
     const std::string value = std::to_string(markerNumber);
-    (void)submit(peer, {.resource = marker, .edits = {{key, kSet, value}}}, false);
+    (void)submit(peer, {.resource = marker, .edits = {{key, kSet, value}}}, /*validateOnly=*/false);
     for (int tries = 0; describe(peer, {marker}, {key}).at(0).configs.at(0).value != value; ++tries) {
       if (tries == 10'000) throw std::runtime_error(peer.broker() + " did not apply a change");
       ::usleep(2'000);
@@ -188,7 +189,7 @@ void resetBrokers(Peer& peer) {
                           {Api::Legacy, {kBrokerResource, ""}, {{"min.insync.replicas", kSet, "1"}}},
                           {Api::Legacy, {kBrokerResource, "1"}}};
   for (const Change& step : steps) {
-    const auto [code, message] = submit(peer, step, false);
+    const auto [code, message] = submit(peer, step, /*validateOnly=*/false);
     if (code != ErrorCode::None) throw std::runtime_error(peer.broker() + " keeps its settings: " + message);
     awaitChange(peer, step);
   }
@@ -198,7 +199,7 @@ void resetBrokers(Peer& peer) {
 void prepare(Peer& ours, Peer&) {
   protocol::UpdateFeaturesRequest request;
   request.featureUpdates.push_back({.feature = "eligible.leader.replicas.version", .maxVersionLevel = 1});
-  if (ours.call(request, 2).errorCode != ErrorCode::None) throw std::runtime_error("cannot enable ELR");
+  if (ours.call(request, /*version=*/2).errorCode != ErrorCode::None) throw std::runtime_error("cannot enable ELR");
 }
 
 // --- sequences -------------------------------------------------------------------------------------------------------

@@ -92,7 +92,7 @@ Ranges rangesFor(Peer& peer, const SharePlan& plan) {
 }
 
 auto startOffsets(Peer& peer) {
-  return peer.call(protocol::DescribeShareGroupOffsetsRequest{{{peer.name("g1"), std::nullopt}}}, 1);
+  return peer.call(protocol::DescribeShareGroupOffsetsRequest{{{peer.name("g1"), std::nullopt}}}, /*version=*/1);
 }
 
 /// The end of a session releases its records in the background. Reads of the state queue up after those writes.
@@ -208,9 +208,10 @@ Json runSharePlan(Peer& peer, const SharePlan& plan) {
 void prepareSharePartitions(Peer& peer, const std::map<std::string, std::string>& settings) {
   createTopic(peer, "t1", 2, {{"retention.ms", "-1"}});
   configureGroup(peer, settings);
-  compareCall(peer, protocol::AlterShareGroupOffsetsRequest{peer.name("g1"), {{peer.name("t1"), {{0, 0}, {1, 0}}}}}, 0);
+  compareCall(peer, protocol::AlterShareGroupOffsetsRequest{peer.name("g1"), {{peer.name("t1"), {{0, 0}, {1, 0}}}}},
+              /*version=*/0);
   for (const std::int32_t partition : {0, 1}) {
-    (void)peer.call(produceRequest(peer, "t1", partition, makeBatch({1}, 1)), 12);
+    (void)peer.call(produceRequest(peer, "t1", partition, makeBatch({1}, 1)), /*version=*/12);
     const SharePlan plan{.member = "keeper", .partition = partition, .owner = "keeper", .count = 1, .types = {kAccept}};
     peer.pollUntil("the first record", [&] { return runSharePlan(peer, plan)["acknowledged"] == 0; });
   }
@@ -225,7 +226,7 @@ void toggleTransaction(Peer& peer, std::size_t records, bool commits) {
                                                 .producerId = peer.numbers["producer"],
                                                 .producerEpoch = epoch,
                                                 .committed = commits},
-                        5)
+                        /*version=*/5)
                   .errorCode);
     (void)initProducer(peer);
     peer.numbers["skips"] = 2;
@@ -243,7 +244,7 @@ void toggleTransaction(Peer& peer, std::size_t records, bool commits) {
                                     .transactional = true});
   auto request = produceRequest(peer, "t1", 0, batch.value());
   request.transactionalId = id;
-  compareCall(peer, request, 12);
+  compareCall(peer, request, /*version=*/12);
 }
 
 class ShareFetchSteps {
@@ -342,14 +343,17 @@ class ShareFetchSteps {
     if (scenario_ == Scenario::Deletions && choices_.percent(30)) {
       const std::int64_t offset = choices_.oneOf(batchEnds_);  // inside a batch, see docs/deviations.md
       return {fmt::format("the records before offset {} are deleted", offset), [=](Peer& peer) {
-                compareCall(peer, protocol::DeleteRecordsRequest{{{peer.name("t1"), {{0, offset}}}}, 10'000}, 2);
+                compareCall(peer, protocol::DeleteRecordsRequest{{{peer.name("t1"), {{0, offset}}}}, 10'000},
+                            /*version=*/2);
                 peer.numbers["skips"] = 2;
               }};
     }
     const std::int32_t index = partition();
     batchEnds_.push_back(batchEnds_.back() + static_cast<std::int64_t>(records));
     return {fmt::format("t1-{} gets a batch of {} records", index, records),
-            [=](Peer& peer) { produce(peer, "t1", index, makeBatch(std::vector<std::int64_t>(records, 1), 1), 12); },
+            [=](Peer& peer) {
+              produce(peer, "t1", index, makeBatch(std::vector<std::int64_t>(records, 1), 1), /*version=*/12);
+            },
             scenario_ == Scenario::Deletions};
   }
 
@@ -367,7 +371,7 @@ class ShareFetchSteps {
               auto response = startOffsets(peer);
               // Kafka stores a new start offset only with the next write.
               for (auto& partition : response.groups.at(0).topics.at(0).partitions) partition.startOffset = 0;
-              peer.note(normalized(peer, jsonOf(response, 1)));
+              peer.note(normalized(peer, jsonOf(response, /*version=*/1)));
             }};
   }
 

@@ -35,7 +35,9 @@ const std::vector<std::pair<const char*, void (*)(ShareHeartbeat&)>> kShareFlaws
     {", null topics", [](ShareHeartbeat& request) { request.subscribedTopicNames.reset(); }}};
 
 auto shareMembers(Peer& peer) {
-  return peer.call(protocol::ShareGroupDescribeRequest{.groupIds = {peer.name("g1")}}, 1).groups.at(0).members;
+  return peer.call(protocol::ShareGroupDescribeRequest{.groupIds = {peer.name("g1")}}, /*version=*/1)
+      .groups.at(0)
+      .members;
 }
 
 /// Waits until every subscribed partition has its state, which a heartbeat creates in the background.
@@ -49,7 +51,8 @@ void awaitShareStates(Peer& peer) {
   }
   peer.pollUntil("the state of " + peer.name("g1"), [&] {
     auto missing = subscribed;
-    const auto response = peer.call(protocol::DescribeShareGroupOffsetsRequest{{{peer.name("g1"), std::nullopt}}}, 0);
+    const auto response =
+        peer.call(protocol::DescribeShareGroupOffsetsRequest{{{peer.name("g1"), std::nullopt}}}, /*version=*/0);
     for (const auto& topic : response.groups.at(0).topics) missing[topic.topicId] -= std::ssize(topic.partitions);
     return std::all_of(missing.begin(), missing.end(), [](const auto& entry) { return entry.second <= 0; });
   });
@@ -62,9 +65,9 @@ std::int32_t comparedEpoch(const Peer& peer, std::int32_t epoch) {
 
 void sendShareBeat(Peer& peer, const Member& who, const ShareHeartbeat& request) {
   const bool isFirst = shareMembers(peer).empty();
-  const auto response = peer.call(request, 1);
+  const auto response = peer.call(request, /*version=*/1);
   if (isFirst) peer.numbers["first epoch"] = response.memberEpoch;
-  Json json = jsonOf(response, 1);
+  Json json = jsonOf(response, /*version=*/1);
   json["memberEpoch"] = comparedEpoch(peer, response.memberEpoch);
   peer.numbers[who.key("generation")] = std::max(response.memberEpoch, 0);
   if (response.errorCode == ErrorCode::None && response.memberEpoch > 0) {
@@ -78,7 +81,7 @@ void sendShareBeat(Peer& peer, const Member& who, const ShareHeartbeat& request)
 
 /// Replaces the members' assignments with their union, once all members have the latest one.
 void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& request) {
-  auto response = peer.call(request, 1);
+  auto response = peer.call(request, /*version=*/1);
   auto& group = response.groups.at(0);
   std::set<std::string> assigned;
   bool isStable = true;
@@ -88,7 +91,7 @@ void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& r
     for (const auto& topic : std::exchange(member.assignment.topicPartitions, {}))
       for (const std::int32_t index : topic.partitions) assigned.insert(fmt::format("{}-{}", topic.topicName, index));
   }
-  Json json = jsonOf(response, 1);
+  Json json = jsonOf(response, /*version=*/1);
   for (const char* key : {"groupEpoch", "assignmentEpoch"})
     json["groups"][0][key] =
         group.members.empty() ? 0 : comparedEpoch(peer, json["groups"][0][key].get<std::int32_t>());
@@ -105,7 +108,7 @@ class ShareGroupSteps final : public GroupSteps {
                              [](Peer& peer) {
                                createTopic(peer, "t1", 2, {{"retention.ms", "-1"}});
                                createTopic(peer, "t2", 2);
-                               produce(peer, "t1", 0, makeBatch({1, 2, 3}, 1), 12);
+                               produce(peer, "t1", 0, makeBatch({1, 2, 3}, 1), /*version=*/12);
                                configureGroup(peer, {{"share.assignment.interval.ms", "0"},
                                                      {"share.heartbeat.interval.ms", "6000"},
                                                      {"share.session.timeout.ms", "60000"}});
@@ -187,10 +190,12 @@ class ShareGroupSteps final : public GroupSteps {
               if (peer.words.contains("members " + word)) return;
               request.subscribedTopicNames = {peer.name("t1")};
               request.topicPartitions.emplace();
-              peer.note(peer.call(request, 1).errorCode);
-              peer.note(peer.call(protocol::ConsumerGroupDescribeRequest{{request.groupId}}, 1).groups.at(0).errorCode);
+              peer.note(peer.call(request, /*version=*/1).errorCode);
+              peer.note(peer.call(protocol::ConsumerGroupDescribeRequest{{request.groupId}}, /*version=*/1)
+                            .groups.at(0)
+                            .errorCode);
               request.memberEpoch = -1;
-              peer.note(peer.call(request, 1).errorCode);
+              peer.note(peer.call(request, /*version=*/1).errorCode);
             }};
   }
 
@@ -235,7 +240,7 @@ class ShareGroupSteps final : public GroupSteps {
                 request.topics.push_back({peer.name(topic)});
                 for (const std::int32_t index : indexes) request.topics.back().partitions.push_back({index, offset});
               }
-              compareCall(peer, request, 0);
+              compareCall(peer, request, /*version=*/0);
             }};
   }
 
@@ -245,7 +250,7 @@ class ShareGroupSteps final : public GroupSteps {
     return {fmt::format("a tool deletes the start offsets of {} in '{}'", words, word), [=](Peer& peer) {
               protocol::DeleteShareGroupOffsetsRequest request{groupId(peer, word)};
               for (const std::string& topic : words) request.topics.push_back({peer.name(topic)});
-              compareCall(peer, request, 0);
+              compareCall(peer, request, /*version=*/0);
             }};
   }
 
@@ -256,7 +261,7 @@ class ShareGroupSteps final : public GroupSteps {
                 ++peer.numbers["topic t2"];
                 const auto count = static_cast<std::int32_t>(peer.numbers["topic t2"]);
                 compareCall(peer, protocol::CreatePartitionsRequest{{{peer.name("t2"), count, std::nullopt}}, 10'000},
-                            3);
+                            /*version=*/3);
               } else {
                 deleteTopic(peer, "t2");
                 createTopic(peer, "t2", 2);

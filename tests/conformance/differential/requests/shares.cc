@@ -13,11 +13,13 @@ void awaitShareCoordinators(Peer& peer) {
   constexpr int kGroups = 200;  // enough to reach every partition
   const Uuid unknown{1, 2};
   const protocol::FindCoordinatorRequest find{.keyType = 2, .coordinatorKeys = {"g:" + unknown.toString() + ":0"}};
-  peer.pollUntil("the state topic", [&] { return peer.call(find, 6).coordinators.at(0).errorCode == ErrorCode::None; });
+  peer.pollUntil("the state topic",
+                 [&] { return peer.call(find, /*version=*/6).coordinators.at(0).errorCode == ErrorCode::None; });
   for (int group = 0; group < kGroups; ++group) {
     const protocol::ReadShareGroupStateSummaryRequest read{std::to_string(group), {{unknown, {{0, 0}}}}};
     peer.pollUntil("the share coordinators", [&] {
-      return peer.call(read, 0).results.at(0).partitions.at(0).errorCode == ErrorCode::UnknownTopicOrPartition;
+      return peer.call(read, /*version=*/0).results.at(0).partitions.at(0).errorCode ==
+             ErrorCode::UnknownTopicOrPartition;
     });
   }
 }
@@ -40,7 +42,7 @@ void configureGroup(Peer& peer, const std::map<std::string, std::string>& settin
   constexpr std::int8_t kGroupType = 32;
   protocol::IncrementalAlterConfigsRequest request{.resources = {{kGroupType, peer.name("g1"), {}}}};
   for (const auto& [key, value] : settings) request.resources[0].configs.push_back({key, 0, value});
-  compareCall(peer, request, 1);
+  compareCall(peer, request, /*version=*/1);
   awaitMetadata(peer);
 }
 

@@ -103,7 +103,7 @@ class TimeSteps {
             [=](Peer& peer) {
               if (stamps) ::usleep(2'000);  // so that no two batches have the same time
               if (times.front() < 0) peer.numbers["has untimed"] = 1;
-              produce(peer, "log", 0, makeBatch(times, size, codec), 9, stamps);
+              produce(peer, "log", 0, makeBatch(times, size, codec), /*version=*/9, stamps);
             }};
   }
 
@@ -159,10 +159,11 @@ class TimeSteps {
               request.timeoutMs = 10'000;
               request.topics.emplace_back().name = peer.name("log");
               request.topics.back().partitions.push_back({0, offset});
-              peer.send("producer", request, 2, [&peer](const protocol::DeleteRecordsResponse& response, Json&) {
-                const auto& deleted = response.topics.front().partitions.front();
-                if (deleted.errorCode == ErrorCode::None) peer.numbers["log start"] = deleted.lowWatermark;
-              });
+              peer.send("producer", request, /*version=*/2,
+                        [&peer](const protocol::DeleteRecordsResponse& response, Json&) {
+                          const auto& deleted = response.topics.front().partitions.front();
+                          if (deleted.errorCode == ErrorCode::None) peer.numbers["log start"] = deleted.lowWatermark;
+                        });
             }};
   }
 

@@ -27,7 +27,7 @@ void waitUntil(Peer& peer, const std::string& topic, std::int32_t partitions, bo
     partition.timestamp = -1;
   }
   for (int i = 0; i < kMaxTries; ++i) {
-    const auto response = peer.call(request, 5);
+    const auto response = peer.call(request, /*version=*/5);
     const auto& found = response.topics.front().partitions;
     if (std::all_of(found.begin(), found.end(), [&](const auto& partition) {
           return partition.errorCode == (exists ? ErrorCode::None : ErrorCode::UnknownTopicOrPartition);
@@ -52,7 +52,7 @@ void createTopic(Peer& peer, const std::string& word, std::int32_t partitions,
     topic.configs.emplace_back().name = name;
     topic.configs.back().value = value;
   }
-  const auto created = peer.call(request, 7).topics.front();
+  const auto created = peer.call(request, /*version=*/7).topics.front();
   if (created.errorCode == ErrorCode::TopicAlreadyExists) return;
   if (created.errorCode != ErrorCode::None)
     throw std::runtime_error(peer.broker() + " failed to create a topic: " + created.errorMessage.value_or(""));
@@ -60,7 +60,7 @@ void createTopic(Peer& peer, const std::string& word, std::int32_t partitions,
   peer.alias(created.topicId.toString(), life == 1 ? word : word + "/" + std::to_string(life));
   peer.words["id " + word] = created.topicId.toString();
   peer.numbers["topic " + word] = partitions;
-  waitUntil(peer, topic.name, partitions, true);
+  waitUntil(peer, topic.name, partitions, /*exists=*/true);
 }
 
 Uuid topicId(const Peer& peer, const std::string& word) {
@@ -68,7 +68,7 @@ Uuid topicId(const Peer& peer, const std::string& word) {
 }
 
 void awaitTopic(Peer& peer, const std::string& word) {
-  waitUntil(peer, peer.name(word), static_cast<std::int32_t>(peer.number("topic " + word, 0)), true);
+  waitUntil(peer, peer.name(word), static_cast<std::int32_t>(peer.number("topic " + word, 0)), /*exists=*/true);
 }
 
 void deleteTopic(Peer& peer, const std::string& word) {
@@ -77,8 +77,8 @@ void deleteTopic(Peer& peer, const std::string& word) {
   protocol::DeleteTopicsRequest request;
   request.timeoutMs = kTimeoutMillis;
   request.topics.emplace_back().name = peer.name(word);
-  (void)peer.call(request, 6);
-  waitUntil(peer, peer.name(word), static_cast<std::int32_t>(known->second), false);
+  (void)peer.call(request, /*version=*/6);
+  waitUntil(peer, peer.name(word), static_cast<std::int32_t>(known->second), /*exists=*/false);
   peer.numbers.erase(known);
 }
 
@@ -88,7 +88,7 @@ void deleteTopics(Peer& peer) {
   const std::string mark = "topic ";
   for (const auto& [key, partitions] : peer.numbers)
     if (key.starts_with(mark)) request.topics.emplace_back().name = peer.name(key.substr(mark.size()));
-  if (!request.topics.empty()) (void)peer.call(request, 6);
+  if (!request.topics.empty()) (void)peer.call(request, /*version=*/6);
 }
 
 // Apache Kafka's coordinators learn of a change after its partitions do, but before they learn of the next one.
@@ -100,8 +100,9 @@ void awaitMetadata(Peer& peer) {
 protocol::InitProducerIdResponse initProducer(Peer& peer) {
   protocol::InitProducerIdResponse producer;
   peer.pollUntil("a producer id", [&] {
-    (void)peer.call(protocol::FindCoordinatorRequest{.keyType = 1, .coordinatorKeys = {peer.name("writer")}}, 4);
-    producer = peer.call(protocol::InitProducerIdRequest{peer.name("writer"), 60'000}, 4);
+    (void)peer.call(protocol::FindCoordinatorRequest{.keyType = 1, .coordinatorKeys = {peer.name("writer")}},
+                    /*version=*/4);
+    producer = peer.call(protocol::InitProducerIdRequest{peer.name("writer"), 60'000}, /*version=*/4);
     return producer.errorCode == ErrorCode::None;
   });
   return producer;
@@ -110,7 +111,7 @@ protocol::InitProducerIdResponse initProducer(Peer& peer) {
 std::int32_t leaderEpoch(Peer& peer, const std::string& topic) {
   protocol::MetadataRequest request;
   request.topics.emplace().emplace_back().name = topic;
-  const auto response = peer.call(request, 12);
+  const auto response = peer.call(request, /*version=*/12);
   const auto& partitions = response.topics.front().partitions;
   return partitions.empty() ? -1 : partitions.front().leaderEpoch;
 }

@@ -29,7 +29,7 @@ TEST(Ages, CountOnlyLaterJumpsUntilTheListIsFull) {
 class Advance : public ClusterTest {
  protected:
   void start(int nodes) {
-    startCluster(nodes, false, {{"transaction.state.log.num.partitions", "1"}});
+    startCluster(nodes, /*asProcesses=*/false, {{"transaction.state.log.num.partitions", "1"}});
     embedded->createTopic("t");
   }
   TextProducer openTransaction() {
@@ -150,7 +150,7 @@ TEST_F(Advance, ExpiresOldRecordsWhileAProducerIsRunning) {
 
 TEST_F(Advance, CausesNoElectionOrRebalanceUnderLoad) {
   // A busy machine must not cause an election either.
-  startCluster(3, false, {{"controller.quorum.fetch.timeout.ms", "30000"}});
+  startCluster(3, /*asProcesses=*/false, {{"controller.quorum.fetch.timeout.ms", "30000"}});
   embedded->createTopic("t", {.partitions = 3, .configs = {{"cleanup.policy", "compact"}}});
   TextProducer producer(embedded->clientConfig());
   std::future<void> load;

@@ -23,13 +23,13 @@ ExploreReport explorePayment(bool isIdempotent, bool readsResult) {
 }
 
 TEST(Explore, FindsDuplicatesAndAnIgnoredError) {
-  EXPECT_EQ(explorePayment(false, false).findings,
+  EXPECT_EQ(explorePayment(/*isIdempotent=*/false, /*readsResult=*/false).findings,
             (std::vector<std::string>{"lose-response Produce#1 client=shop", "kill-node Produce#1 client=shop",
                                       "reject Produce#1 client=shop", "reject-long Produce#1 client=shop"}));
 }
 
 TEST(Explore, RestartsACorrectProgramThatThrows) {
-  const ExploreReport report = explorePayment(true, true);
+  const ExploreReport report = explorePayment(/*isIdempotent=*/true, /*readsResult=*/true);
   EXPECT_TRUE(report.passed && report.text.ends_with("5 runs, 0 failed\n")) << report.text;
   EXPECT_EQ(report.untried.at(1), "Faults left out: crash-before, crash-after, crash-in-hang.");
   EXPECT_TRUE(report.text.starts_with("Not tried:\n   APIs without a fault: ApiVersions")) << report.text;

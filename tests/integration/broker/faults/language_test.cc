@@ -129,7 +129,7 @@ TEST(ErrorResponse, RepeatsEveryPartitionOfTheRequest) {
   const protocol::ProduceRequest request{.topicData = {{"", {1, 2}, {{4}, {5}}}, {"", {3, 4}, {{6}}}}};
   protocol::ProduceResponse response;
   constexpr ErrorCode kError = ErrorCode::NotEnoughReplicas;
-  ASSERT_TRUE(fillErrorResponse(protocol::asMessage(request), {&response, &response.kInfo}, 13, kError));
+  ASSERT_TRUE(fillErrorResponse(protocol::asMessage(request), {&response, &response.kInfo}, /*version=*/13, kError));
   const protocol::ProduceResponse expected{
       .responses = {{"", {1, 2}, {{4, kError, -1}, {5, kError, -1}}}, {"", {3, 4}, {{6, kError, -1}}}}};
   EXPECT_EQ(protocol::toString(response), protocol::toString(expected));

@@ -260,7 +260,7 @@ class ShareCluster : public ClusterTest {};
 
 TEST_F(ShareCluster, OnFiveNodesTheProducersBatchesDoNotDecideHowMuchAWorkerLocks) {
   constexpr std::size_t kJobsPerPartition = 300;
-  startCluster(5, false,
+  startCluster(5, /*asProcesses=*/false,
                {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
   embedded->createTopic("jobs", {.partitions = 5});
   resetQueue(*embedded);
@@ -283,7 +283,7 @@ class LastDelivery : public ShareCluster {
  protected:
   /// Lets a worker hold the last delivery of the only job.
   void SetUp() override {
-    startCluster(3, false,
+    startCluster(3, /*asProcesses=*/false,
                  {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
     embedded->createTopic("jobs");
     embedded->createTopic("dlq.jobs",
@@ -322,7 +322,7 @@ TEST_F(LastDelivery, AdvanceDoesNotWaitForADeadLetterThatNeedsAStoppedNode) {
 }
 
 TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
-  startCluster(3, false,
+  startCluster(3, /*asProcesses=*/false,
                {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
   embedded->createTopic("jobs");
   resetQueue(*embedded);

@@ -39,7 +39,7 @@ void FetchHandler::handle(const RequestPtr& request) {
     if (late == nullptr || broker_.isFrozen()) return;
     const bool wasWaiting = std::erase(fetches_, late) != 0;
     if (!wasWaiting) return;
-    (void)tryFetch(*late, true);
+    (void)tryFetch(*late, /*isLast=*/true);
   });
 }
 

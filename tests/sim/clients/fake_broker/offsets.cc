@@ -30,7 +30,7 @@ void handleListOffsets(Broker& broker, const RequestPtr& request) {
       auto& result = out.partitions.emplace_back();
       result.partitionIndex = requested.partitionIndex;
       const Broker::LeaderLookup lookup = broker.lookUpLeader(
-          broker.image().topic(topic.name), requested.partitionIndex, requested.currentLeaderEpoch, false);
+          broker.image().topic(topic.name), requested.partitionIndex, requested.currentLeaderEpoch, /*byId=*/false);
       const bool asFollower = isDebugging && lookup.error == ErrorCode::NotLeaderOrFollower;
       result.errorCode =
           lookup.error == ErrorCode::None || asFollower ? broker.injectedError(request->api()) : lookup.error;
@@ -56,7 +56,7 @@ void handleDescribeProducers(Broker& broker, const RequestPtr& request) {
   }
   const auto& topic = body->topics.at(0);
   const std::int32_t index = topic.partitionIndexes.at(0);
-  const Broker::LeaderLookup lookup = broker.lookUpLeader(broker.image().topic(topic.name), index, -1, false);
+  const Broker::LeaderLookup lookup = broker.lookUpLeader(broker.image().topic(topic.name), index, -1, /*byId=*/false);
   protocol::DescribeProducersResponse response;
   response.topics.push_back({.name = topic.name, .partitions = {{.partitionIndex = index, .errorCode = lookup.error}}});
   if (lookup.error != ErrorCode::None) {
@@ -87,7 +87,7 @@ void handleOffsetForLeaderEpoch(Broker& broker, const RequestPtr& request) {
       auto& result = out.partitions.emplace_back();
       result.partition = requested.partition;
       const Broker::LeaderLookup lookup = broker.lookUpLeader(broker.image().topic(topic.topic), requested.partition,
-                                                              requested.currentLeaderEpoch, false);
+                                                              requested.currentLeaderEpoch, /*byId=*/false);
       result.errorCode = lookup.error == ErrorCode::None ? broker.injectedError(request->api()) : lookup.error;
       if (result.errorCode != ErrorCode::None) continue;
       const PartitionLog::EpochEnd end = lookup.partition->log->endOf(requested.leaderEpoch, lookup.partition->epoch);

@@ -258,7 +258,7 @@ void Member::onPartitionsLost(const TopicPartitions& partitions) {
   const bool mayBeJoining = isClosing_ && context_.plan.isCooperative;  // then it cannot commit
   if (!std::exchange(mustLose_, false) && !mayBeJoining && mustStayInGroup())
     context_.reportViolation("a member loses its partitions without cause", app_.name);
-  releasePartitions(partitions, "loses", false);
+  releasePartitions(partitions, "loses", /*mayKeepSome=*/false);
 }
 
 /// A group survives a coordinator change.

@@ -74,7 +74,7 @@ class FaultProxy::Link {
       if (!sides_[i].connected && polls[i].revents != 0)
         finishConnecting(sides_[i], counts);
       else if (sides_[i].ended && (polls[i].revents & (POLLHUP | POLLERR)) != 0)
-        end(true);  // both directions are closed
+        end(/*reset=*/true);  // both directions are closed
       else if ((polls[i].revents & (POLLIN | POLLHUP | POLLERR)) != 0)
         read(i, now);
     }
@@ -96,7 +96,7 @@ class FaultProxy::Link {
       return;
     }
     ++counts.refusals;
-    end(true);
+    end(/*reset=*/true);
   }
 
   void read(std::size_t from, TimePoint now) {
@@ -133,18 +133,18 @@ class FaultProxy::Link {
           return;
         case FaultyPipe::Kind::Close:
           if (!side.ended) ++counts.cuts;
-          end(false);
+          end(/*reset=*/false);
           return;
         case FaultyPipe::Kind::Reset:
           ++counts.resets;
-          end(true);
+          end(/*reset=*/true);
           return;
         case FaultyPipe::Kind::Write:
           break;
       }
       const ssize_t sent = ::send(to.socket.get(), step.bytes.data(), step.bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
       if (sent < 0 && errno != EAGAIN && errno != EINTR) {
-        end(true);
+        end(/*reset=*/true);
         return;
       }
       if (sent < static_cast<ssize_t>(step.bytes.size())) to.full = true;
@@ -202,7 +202,7 @@ void FaultProxy::changeMode(Mode mode) {
   if (mode == current_.mode) return;
   if (mode == Mode::Refusing) {
     listener_.close();
-    for (const auto& link : links_) link->end(true);
+    for (const auto& link : links_) link->end(/*reset=*/true);
   } else if (listener_.get() < 0) {
     listener_ = Socket::listen(port());
   }
@@ -210,7 +210,7 @@ void FaultProxy::changeMode(Mode mode) {
     if (mode == Mode::Silent)
       link->fallSilent();
     else if (link->isSilenced())
-      link->end(true);
+      link->end(/*reset=*/true);
   }
   current_.mode = mode;
 }
@@ -219,7 +219,7 @@ bool FaultProxy::applyControls() {
   wake_.consume();
   const MutexLock lock(mutex_);
   if (requested_.resets != current_.resets) {
-    for (const auto& link : links_) link->end(true);
+    for (const auto& link : links_) link->end(/*reset=*/true);
   }
   changeMode(requested_.mode);
   current_ = requested_;
@@ -238,7 +238,7 @@ void FaultProxy::accept() {
     auto link = std::make_unique<Link>(*std::move(client), std::move(upstream), current_.profile,
                                        options_.seed * 1'000'003 + number);
     if (current_.mode == Mode::Silent) link->fallSilent();
-    if (refused) link->end(true);
+    if (refused) link->end(/*reset=*/true);
     links_.push_back(std::move(link));
     const MutexLock lock(mutex_);
     ++counts_.connections;

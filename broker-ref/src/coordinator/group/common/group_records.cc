@@ -50,7 +50,8 @@ Result<EncodedRecord> serializeGroup(const GroupRecord& record) {
 }
 
 Result<OffsetRecord> deserializeOffset(const Buffer& keyFields, const std::optional<Buffer>& value) {
-  KLAMM_TRY_ASSIGN(protocol::OffsetCommitKey key, protocol::decode<protocol::OffsetCommitKey>(keyFields, 0));
+  KLAMM_TRY_ASSIGN(protocol::OffsetCommitKey key,
+                   protocol::decode<protocol::OffsetCommitKey>(keyFields, /*version=*/0));
   OffsetRecord record{.group = std::move(key.group), .topic = std::move(key.topic), .partition = key.partition};
   if (!value) return record;
   KLAMM_TRY_ASSIGN(protocol::OffsetCommitValue fields, protocol::decodeVersioned<protocol::OffsetCommitValue>(*value));
@@ -64,7 +65,8 @@ Result<OffsetRecord> deserializeOffset(const Buffer& keyFields, const std::optio
 }
 
 Result<GroupRecord> deserializeGroup(const Buffer& keyFields, const std::optional<Buffer>& value) {
-  KLAMM_TRY_ASSIGN(protocol::GroupMetadataKey key, protocol::decode<protocol::GroupMetadataKey>(keyFields, 0));
+  KLAMM_TRY_ASSIGN(protocol::GroupMetadataKey key,
+                   protocol::decode<protocol::GroupMetadataKey>(keyFields, /*version=*/0));
   GroupRecord record{.group = std::move(key.group)};
   if (!value) return record;
   KLAMM_TRY_ASSIGN(record.value, protocol::decodeVersioned<protocol::GroupMetadataValue>(*value));

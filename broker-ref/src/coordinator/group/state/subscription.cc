@@ -15,7 +15,8 @@ constexpr std::size_t kVersionSize = sizeof(std::int16_t);
 
 std::optional<std::vector<std::string>> subscribedTopics(const Buffer& metadata) {
   if (metadata.size() < kVersionSize) return std::nullopt;
-  auto subscription = protocol::decode<protocol::ConsumerProtocolSubscription>(metadata.slice(kVersionSize), 0);
+  auto subscription =
+      protocol::decode<protocol::ConsumerProtocolSubscription>(metadata.slice(kVersionSize), /*version=*/0);
   if (!subscription) return std::nullopt;
   return std::move(subscription->topics);
 }
