@@ -27,12 +27,16 @@ LATENCY_FIELDS = ("p50_us", "p99_us")
 def check_stored(result, stored):
     """A producer exits with records in flight, so the topic may have more records than were acknowledged."""
     if not result["done"] <= stored <= result["sent"]:
-        raise VerificationError(f"{result['sent']} records sent and {result['done']} acknowledged, but {stored} in the topic")
+        raise VerificationError(
+            f"{result['sent']} records sent and {result['done']} acknowledged, but {stored} in the topic"
+        )
 
 
 def check_timed(result, options, stored):
     if (result["records"], stored) != (options["count"], options["count"] + options["warmup"]):
-        raise VerificationError(f"{result['records']} of {options['count']} records timed; {stored} stored, with the warm-up")
+        raise VerificationError(
+            f"{result['records']} of {options['count']} records timed; {stored} stored, with the warm-up"
+        )
 
 
 def final_record_count(topic):
@@ -189,5 +193,7 @@ class Runner:
         result, requests = everyday.run(self.command(case, client, topic, options), topic.broker)
         check_timed(result, options, topic.records())
         if requests <= 0 or result["cpu_us"] <= 0:
-            raise VerificationError(f"impossible figures: {requests} Produce requests, and {result['cpu_us']} µs per record")
+            raise VerificationError(
+                f"impossible figures: {requests} Produce requests, and {result['cpu_us']} µs per record"
+            )
         return everyday.sample(result, requests)

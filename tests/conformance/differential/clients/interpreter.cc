@@ -325,7 +325,10 @@ class ConsumerCalls {
       return;
     }
     if (verb == "commitSync") {
-      args.empty() ? consumer_.commitSync() : consumer_.commitSync(offsetsOf(args));
+      if (args.empty())
+        consumer_.commitSync();
+      else
+        consumer_.commitSync(offsetsOf(args));
       return;
     }
     if (verb == "enforceRebalance") {
