@@ -463,27 +463,31 @@ TEST_F(Sender, SplitsBatchRejectedAsTooLarge) {
 }
 
 TEST_F(Sender, ABatchThatIsSplitManyTimesStaysInOrder) {
-  constexpr int kRecords = 20'479;
+  constexpr int kRecords = 32;
   settings.linger = 5ms;
-  settings.batchSize = 1'000'000;
+  settings.batchSize = 16'000'000;
+  settings.maxRequestSize = 16'000'000;
   settings.maxInFlight = 1;
   startPlain();
-  for (int i = 0; i < kRecords; ++i) send(std::to_string(i));
-  advance(5ms);
-  int stored = 0;
-  while (pendingRequestCount() > 0) {
-    auto request = takeProduceRequest();
-    const Strings values = onlyBatchOf(request).values;
-    ASSERT_EQ(values.front(), std::to_string(stored));
-    if (stored < 100 && values.size() > 1) {
-      respondWithError(std::move(request), ErrorCode::MessageTooLarge);
-    } else {
-      respondWithSuccess(std::move(request), stored);
-      stored += static_cast<int>(values.size());
-    }
-    advance(5ms);
+  std::size_t size = 8;
+  for (int i = 0; i < kRecords; ++i) {
+    send(std::to_string(i) + std::string(size, '.'));
+    size += size / 2;  // so each split takes off only two records
   }
-  EXPECT_EQ(stored, kRecords);
+  for (int i = 0; i < kRecords; ++i) {
+    advance(5ms);
+    auto request = takeProduceRequest();
+    while (onlyBatchOf(request).values.size() > 1) {
+      respondWithError(std::move(request), ErrorCode::MessageTooLarge);
+      advance(5ms);
+      request = takeProduceRequest();
+    }
+    respondWithError(std::move(request), ErrorCode::NotEnoughReplicas);
+    advance(2s);
+    auto retry = takeProduceRequest();
+    ASSERT_EQ(std::stoi(onlyBatchOf(retry).values.at(0)), i);
+    respondWithSuccess(std::move(retry), i);
+  }
 }
 
 TEST_F(Sender, AnOffsetThatWouldOverflowIsReportedAsUnknown) {
