@@ -96,7 +96,7 @@ def pytest_plugin(tree):
 
 def python_module(name, path):
     exported = re.findall(r'"([A-Za-z]\w*)"', path.read_text().partition("__all__ = [")[2].partition("]")[0])
-    contents = ", ".join(f"{{py:obj}}`~{name}.{one}`" for one in exported)
+    contents = ", ".join(f"{{py:obj}}`~{name}.{member}`" for member in exported)
     bases = ":show-inheritance:" if name == "klamm.errors" else ":inherited-members: tuple,dict,int,str,BaseException"
     return contents + rst(f".. automodule:: {name}\n   :members:\n   :undoc-members:\n   {bases}")
 
