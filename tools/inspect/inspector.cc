@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <thread>
 #include <utility>
 
 #include "common/client_config.h"
@@ -34,8 +35,9 @@ Admin quietAdmin(const Config& given, Millis timeout, bool warns) {
   if (!config.has("request.timeout.ms")) config.set("request.timeout.ms", longTimeout(timeout));
   if (!config.has("reconnect.backoff.max.ms")) config.set("reconnect.backoff.max.ms", 100);
   const auto isStarting = std::make_shared<std::atomic<bool>>(warns);
-  const auto log = [isStarting](LogLevel, std::string_view line) {
-    if (*isStarting) say(fmt::format("warning: {}", line));
+  // The I/O thread may already fail to connect while the constructor runs.
+  const auto log = [isStarting, caller = std::this_thread::get_id()](LogLevel, std::string_view line) {
+    if (*isStarting && std::this_thread::get_id() == caller) say(fmt::format("warning: {}", line));
   };
   if (!config.hasLogger()) config = withWarnings(config, log);
   Admin admin(config);
