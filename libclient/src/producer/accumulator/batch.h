@@ -111,7 +111,7 @@ struct Batch {
   bool isGrown = false;       ///< it has more records than batch.size allows; set when drained
   ProducerIdentity identity = {};
   std::int32_t baseSequence = record::kNoSequence;
-  std::uint64_t number = 0;  ///< index among the partition's sequenced batches
+  std::uint64_t sequencedIndex = 0;  ///< among the partition's sequenced batches
   ProducerIdentity encodedIdentity = {};
   std::int32_t encodedSequence = record::kNoSequence;
   bool maybeWritten = false;  ///< an earlier attempt of this sequence may have been stored

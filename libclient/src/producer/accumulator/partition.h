@@ -85,9 +85,9 @@ struct PartitionSequences {
   ProducerIdentity identity = {};
   std::int32_t next = 0;
   std::int32_t lastAcked = -1;
-  std::int64_t lastAckedOffset = -1;  ///< -1 before the first acknowledgement; the maximum if that had no offset
-  std::vector<Batch*> inFlight = {};  ///< in sequence order
-  std::uint64_t numbered = 0;         ///< number of batches that were assigned a sequence
+  std::int64_t lastAckedOffset = -1;   ///< -1 before the first acknowledgement; the maximum if that had no offset
+  std::vector<Batch*> inFlight = {};   ///< in sequence order
+  std::uint64_t sequencedBatches = 0;  ///< number of batches that were assigned a sequence
   /// The sequence that follows an abandoned batch. No new batch is sent until we know whether the broker wrote the
   /// abandoned one.
   std::optional<std::int32_t> unresolved = {};

@@ -15,7 +15,7 @@ constexpr std::uint64_t kBatchesRetained = 5;
 
 /// Returns true if no sequence is missing between two batches. A batch that has its result may lie between them.
 bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
-  return later.number != earlier.number + 1 || later.shift != 0 ||
+  return later.sequencedIndex != earlier.sequencedIndex + 1 || later.shift != 0 ||
          later.baseSequence == record::incrementSequence(earlier.lastSequence(), 1 + earlier.shift);
 }
 
@@ -46,8 +46,8 @@ bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch&
   if (partition.inFlight.empty()) return true;
   const Batch& previous = **std::prev(std::find(partition.inFlight.begin(), partition.inFlight.end(), &first));
   if (previous.is(BatchState::Recalled)) return false;  // with a new leader, this would overtake the held-back batch
-  const std::uint64_t number = first.hasSequence() ? first.number : partition.numbered;
-  if (number - partition.inFlight.front()->number >= kBatchesRetained) return false;
+  const std::uint64_t index = first.hasSequence() ? first.sequencedIndex : partition.sequencedBatches;
+  if (index - partition.inFlight.front()->sequencedIndex >= kBatchesRetained) return false;
   // Send a partition's first batch alone. A broker accepts any sequence from a new producer, so it could reject the
   // first batch and still accept the second.
   if (transactional_) return partition.ackedProducerId == identity_.id;
@@ -64,7 +64,7 @@ void IdempotentState::onDrain(PartitionSequences& partition, Batch& batch) {
   batch.identity = partition.identity;
   batch.baseSequence = partition.next;
   partition.next = record::incrementSequence(partition.next, batch.count);
-  batch.number = partition.numbered++;
+  batch.sequencedIndex = partition.sequencedBatches++;
   KLAMM_CHECK(partition.inFlight.empty() || batch.baseSequence == 0 || leavesNoGap(*partition.inFlight.back(), batch));
   partition.inFlight.push_back(&batch);
 }
@@ -208,10 +208,11 @@ void IdempotentState::replace(PartitionSequences& partition, const Batch& whole,
   if (at == partition.inFlight.end()) return;
   KLAMM_CHECK(parts.front()->baseSequence == whole.baseSequence &&
               parts.back()->lastSequence() == whole.lastSequence());
-  std::uint64_t number = whole.number;
-  for (Batch* part : parts) part->number = number++;
-  std::for_each(at + 1, partition.inFlight.end(), [&parts](Batch* later) { later->number += parts.size() - 1; });
-  partition.numbered += parts.size() - 1;
+  std::uint64_t index = whole.sequencedIndex;
+  for (Batch* part : parts) part->sequencedIndex = index++;
+  std::for_each(at + 1, partition.inFlight.end(),
+                [&parts](Batch* later) { later->sequencedIndex += parts.size() - 1; });
+  partition.sequencedBatches += parts.size() - 1;
   const auto following = partition.inFlight.erase(at);
   partition.inFlight.insert(following, parts.begin(), parts.end());
 }
@@ -267,7 +268,7 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     batch->maybeWritten = false;
     batch->wholeEnd.reset();
     batch->shift = 0;
-    batch->number = partition.numbered++;
+    batch->sequencedIndex = partition.sequencedBatches++;
     partition.next = record::incrementSequence(partition.next, batch->count);
   }
   partition.unresolved.reset();
