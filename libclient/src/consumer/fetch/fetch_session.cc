@@ -68,7 +68,9 @@ void FetchSession::setWanted(Entry& entry, std::optional<RequestedPartition> wan
 }
 
 void FetchSession::noteChanged(Entry& entry) {
-  if (!std::exchange(entry.isChanged, true)) changed_.push_back(&entry);
+  if (entry.isChanged) return;
+  changed_.push_back(&entry);
+  entry.isChanged = true;
 }
 
 void FetchSession::noteSent(Entry& entry) {

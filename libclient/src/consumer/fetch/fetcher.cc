@@ -161,7 +161,7 @@ void Fetcher::checkIdlePartitions(const AssignedPartitions& partitions, const cl
     if (state.isMarked) continue;
     KLAMM_CHECK(mayBeIdle(state));
     KLAMM_CHECK(state.fetchable() == (state.sessionNode >= 0));
-    if (!state.fetchable()) continue;
+    if (state.sessionNode < 0) continue;
     const Route route = routeOf(state, cluster, now);
     KLAMM_CHECK(route.node == state.sessionNode && !route.isReplicaOffline && state.retryAt <= now);
     KLAMM_CHECK(state.readFrom == state.topicId && (route.topicId.isZero() || route.topicId == state.topicId));
