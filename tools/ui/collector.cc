@@ -112,7 +112,6 @@ void Collector::run() {
       view_ = {.snapshot = snapshot, .scope = *scope};
     }
     view_.error = snapshot->error;
-    KLAMM_CHECK(view_.snapshot != nullptr || !view_.error.empty());
     finished_ = started_;
     wasIdle_ = false;
     changed_.notifyAll();

@@ -202,7 +202,7 @@ TEST_F(GroupsList, ADuplicateInstanceIdFencesTheOlderMember) {
   TextConsumer newer(settings);
   newer.subscribe({topic});
   awaitAssignment(newer, 1);
-  EXPECT_THROW(eventually("the older one is told",
+  EXPECT_THROW(eventually("the older member is fenced",
                           [&] {
                             (void)older.poll(50ms);
                             return false;
