@@ -27,6 +27,7 @@
 #include "faults/journal.h"
 #include "log/disk.h"
 #include "log/meta_properties.h"
+#include "net/held_port.h"
 #include "raft/format.h"
 
 namespace klamm::broker {
@@ -61,6 +62,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   std::shared_ptr<faults::Journal> journal;  ///< null without a fault port
   Mutex mutex;                               ///< guards `nodes`
   std::vector<Node> nodes;
+  std::vector<std::unique_ptr<net::HeldPort>> heldPorts;  ///< so that a stopped node finds its ports free again
   class Control;
   std::unique_ptr<faults::Nodes> control;
   std::atomic<bool> isEnding = false;
@@ -84,6 +86,8 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   }
   [[nodiscard]] bool isCluster() const noexcept { return nodes.size() > 1; }
   [[nodiscard]] std::string voters() const;
+  [[nodiscard]] std::uint16_t holdFreePort();
+  void setUpNodes();
   void setUpFaults();
   [[nodiscard]] config::BrokerConfig::Entries settingsOf(const Node& node) const;
   [[nodiscard]] Status storeUsers(const config::BrokerConfig& config, bool durable) const;
@@ -214,6 +218,27 @@ class Embedded::State::Control final : public faults::Nodes {
 
   State& cluster_;
 };
+
+std::uint16_t Embedded::State::holdFreePort() {
+  auto port = net::HeldPort::open();
+  if (!port) throwError(port.error());
+  heldPorts.push_back(*std::move(port));
+  return heldPorts.back()->number();
+}
+
+void Embedded::State::setUpNodes() {
+  if (options.nodes == 1) {
+    nodes.push_back({.port = options.port != 0 ? options.port : holdFreePort(), .directory = directory});
+    return;
+  }
+  std::vector<std::string> directories;
+  for (int id = 1; id <= options.nodes; ++id) {
+    directories.push_back(fmt::format("{}/node-{}", directory, id));
+    nodes.push_back(
+        {.id = id, .port = holdFreePort(), .controllerPort = holdFreePort(), .directory = directories.back()});
+  }
+  clusterId = clusterIdIn(directories);
+}
 
 void Embedded::State::setUpFaults() {
   std::vector<std::int32_t> ids;
@@ -363,18 +388,7 @@ Embedded Embedded::start(EmbeddedOptions options) {
   }
   state->temporary = state->options.dataDirectory.empty();
   state->directory = state->temporary ? temporaryDirectory() : state->options.dataDirectory;
-  state->nodes.resize(static_cast<std::size_t>(state->options.nodes));
-  for (std::size_t i = 0; i < state->nodes.size(); ++i) {
-    state->nodes[i].id = static_cast<int>(i) + 1;
-    state->nodes[i].directory =
-        state->isCluster() ? fmt::format("{}/node-{}", state->directory, state->nodes[i].id) : state->directory;
-  }
-  state->nodes.front().port = state->options.port;
-  if (state->isCluster()) {
-    std::vector<std::string> directories;
-    for (const State::Node& node : state->nodes) directories.push_back(node.directory);
-    state->clusterId = clusterIdIn(directories);
-  }
+  state->setUpNodes();
   state->setUpFaults();
   state->run();
   if (state->options.faultPort) {

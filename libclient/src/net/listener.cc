@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/platform/sockets.h"
+#include "net/held_port.h"
 
 namespace klamm::net {
 namespace {
@@ -87,9 +88,9 @@ bool isReserved(int descriptor) {
 }  // namespace
 
 Result<std::uint16_t> holdPortForChild() {
-  KLAMM_TRY_ASSIGN(const int socket, openSocket(numericAddress("127.0.0.1", 0).front(), std::nullopt));
-  allowReuse(socket, /*isAllowed=*/true);
-  return SocketAddress::localOf(socket).toEndpoint().port;
+  KLAMM_TRY_ASSIGN(const auto port, HeldPort::open());
+  port->keepUntilExit();
+  return port->number();
 }
 
 Result<std::unique_ptr<Listener>> SocketListener::open(SocketTransport& transport, const Endpoint& at,

@@ -5,6 +5,9 @@
 #include <klamm/consumer.h>
 #include <klamm/exceptions.h>
 #include <klamm/producer.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <set>
@@ -139,6 +142,26 @@ TEST_F(EmbeddedCluster, AFullClusterRestartKeepsItsTopics) {
   EXPECT_FALSE(cluster.isRunning());
   cluster.restart();
   EXPECT_EQ(topics(cluster, 1), std::set<std::string>{"orders"});
+}
+
+/// A socket without SO_REUSEADDR gets only such ports as the system would also pick for it.
+bool isPortUnused(std::uint16_t port) {
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
+  const bool isBound = ::bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0;
+  ::close(socket);
+  return isBound;
+}
+
+TEST_F(EmbeddedCluster, StoppedNodesKeepTheirPortsFromOtherProcesses) {
+  for (const int nodes : {1, 2}) {
+    Embedded cluster = Embedded::start({.nodes = nodes});
+    cluster.kill();
+    EXPECT_FALSE(isPortUnused(cluster.port())) << nodes << " nodes";
+  }
 }
 
 TEST_F(EmbeddedCluster, RestartCanBeRetriedAfterAPortConflict) {
