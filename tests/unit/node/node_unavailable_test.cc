@@ -1,14 +1,21 @@
-// How a node reports unavailable partitions and replicas, to old and new clients.
+// How a node reports unavailable partitions and replicas, to old and new clients, and how it handles metadata that
+// lowers a leader epoch or changes the leader within one.
 
+#include "coordinator/transaction_coordinator.h"
 #include "image/image_builder.h"
 #include "protocol/00_produce.h"
 #include "protocol/01_fetch.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/03_metadata.h"
+#include "protocol/18_api_versions.h"
 #include "protocol/27_write_txn_markers.h"
 #include "protocol/records/partition_change_record.h"
+#include "protocol/records/partition_record.h"
 #include "protocol/records/register_broker_record.h"
+#include "protocol/records/topic_record.h"
 #include "replica/replica_manager.h"
+#include "replication/replica_fetcher.h"
+#include "support/fakes/fake_transport.h"
 #include "support/fixtures/log_fixture.h"
 #include "unit/node/request_fixture.h"
 
@@ -120,6 +127,101 @@ TEST_F(UnavailablePartition, AReplicaIsOfflineIfItsBrokerLacksItsDirectory) {
     moveToPeer(offline);
     EXPECT_EQ(describe(/*version=*/6).offlineReplicas, std::vector{kPeer}) << offline.toString();
   }
+}
+
+using FetchingFollower = UnavailablePartition;
+
+TEST_F(FetchingFollower, IgnoresTheResponseAfterBecomingLeaderInTheSameEpoch) {
+  BrokerContext& context = node_->context();
+  klamm::test::FakeTransport transport(loop_);
+  PeerClient peers({.transport = &transport, .random = random_.get(), .nodeId = context.nodeId});
+  peers.learn(kPeer, {"peer", 9092});
+  ReplicaFetcher fetcher({.brokerId = context.nodeId,
+                          .brokerEpoch = context.brokerEpoch,
+                          .config = config_,
+                          .loop = loop_,
+                          .slicer = context.slicer,
+                          .replicas = context.replicas,
+                          .logs = context.logs,
+                          .peers = peers,
+                          .disk = disk_,
+                          .worker = worker_,
+                          .log = {}},
+                         kPeer);
+  elect(kPeer);
+  fetcher.add(partition());
+  loop_.advance(Millis(10));
+  ASSERT_EQ(transport.connections.size(), 1U);
+  auto& leader = transport.last();
+  leader.open();
+  protocol::ApiVersionsResponse versions;
+  versions.apiKeys.push_back({static_cast<std::int16_t>(protocol::ApiKey::Fetch), 0, 17});
+  leader.respond(leader.takeRequest(), versions);
+  const auto respondWithRecordAt = [&](std::int64_t offset) {
+    record::BatchBuilder builder;
+    ASSERT_TRUE(builder.append(log::test::kNow, std::nullopt, asBytes("value")));
+    const Buffer batch =
+        builder.close({.baseOffset = offset, .partitionLeaderEpoch = partition().leaderEpoch()}).value();
+    protocol::FetchResponse response;
+    response.responses.push_back({.topicId = partition().topicId(),
+                                  .partitions = {{.highWatermark = offset + 1, .records = BufferChain(batch)}}});
+    leader.respond(leader.takeRequest(), response);
+    loop_.advance(Millis(10));
+  };
+  respondWithRecordAt(0);
+  ASSERT_EQ(partition().logEndOffset(), 1);
+  ASSERT_EQ(leader.unread(), 1U);  // the next Fetch is in flight
+
+  PartitionAssignment promoted = partition().assignment();
+  promoted.leader = context.nodeId;
+  ++promoted.partitionEpoch;
+  ASSERT_TRUE(partition().apply(promoted, loop_.now()));
+  respondWithRecordAt(1);
+  EXPECT_EQ(partition().logEndOffset(), 1);
+  EXPECT_EQ(partition().highWatermark(), 1);
+  EXPECT_EQ(leader.unread(), 0U);
+}
+
+class TransactionStateSnapshot : public NodeRequests {
+ protected:
+  TransactionStateSnapshot() { createTopic(std::string(coordinator::kTransactionsTopic), 3); }
+
+  /// Gives the coordinator a snapshot in which the topic keeps its id, and this node leads every partition.
+  void publish(std::int32_t partitions, std::int32_t leaderEpoch) {
+    BrokerContext& context = node_->context();
+    const image::TopicImage& topic = *context.image->topic(coordinator::kTransactionsTopic);
+    const std::int64_t offset = context.image->offset() + 1;
+    image::ImageBuilder builder(context.image);
+    builder.startOver();
+    const protocol::TopicRecord created{.name = topic.name, .topicId = topic.id};
+    ASSERT_TRUE(builder.replay(protocol::encodeMetadata(created, /*version=*/0).value(), offset));
+    for (std::int32_t i = 0; i < partitions; ++i) {
+      const protocol::PartitionRecord partition{.partitionId = i,
+                                                .topicId = topic.id,
+                                                .replicas = {context.nodeId},
+                                                .isr = {context.nodeId},
+                                                .leader = context.nodeId,
+                                                .leaderEpoch = leaderEpoch};
+      ASSERT_TRUE(builder.replay(protocol::encodeMetadata(partition, /*version=*/0).value(), offset));
+    }
+    context.transactions.onImage(*builder.finish(context.image->epoch()).image);
+  }
+  std::vector<std::int32_t> activeShards() {
+    std::vector<std::int32_t> active;
+    for (const auto& hosted : node_->context().transactions.shards().hostedShards())
+      if (hosted.runtime->availability() == ErrorCode::None) active.push_back(hosted.runtime->partition());
+    return active;
+  }
+};
+
+/// A failed KLAMM_CHECK aborts the test.
+TEST_F(TransactionStateSnapshot, WithFewerPartitionsAndALowerEpochMakesTheSurplusShardsResign) {
+  publish(/*partitions=*/3, /*leaderEpoch=*/5);
+  ASSERT_EQ(activeShards(), (std::vector{0, 1, 2}));
+  publish(/*partitions=*/1, /*leaderEpoch=*/4);
+  EXPECT_EQ(activeShards(), std::vector{0});
+  loop_.advance(std::chrono::seconds(5));  // by now, the host would have reloaded a shard that it still led
+  EXPECT_EQ(activeShards(), std::vector{0});
 }
 
 }  // namespace
