@@ -1,3 +1,5 @@
+#include <gmock/gmock.h>
+
 #include "unit/producer/sender_harness.h"
 
 namespace klamm::producer {
