@@ -91,14 +91,15 @@ class DriverLink {
 
 template <class Task>
 void DriverLink::call(Task task) {
-  // The loop's tasks have room for only a few captures.
-  thread_.post([driver = &thread_.driver(), held = std::make_unique<Task>(std::move(task))] { (*held)(*driver); });
+  auto held = std::make_unique<Task>(std::move(task));  // the loop's tasks have room for only a few captures
+  thread_.post([driver = &thread_.driver(), held = std::move(held)] { (*held)(*driver); });
 }
 
 template <class T, class Task>
 Result<T> DriverLink::call(TimePoint deadline, Task task) {
   const auto awaited = std::make_shared<AwaitedResult<T>>();
-  call([task = std::move(task), done = completionOf(awaited)](ConsumerDriver& driver) mutable { task(driver, done); });
+  auto done = completionOf(awaited);
+  call([task = std::move(task), done = std::move(done)](ConsumerDriver& driver) mutable { task(driver, done); });
   return await(*awaited, deadline);
 }
 
