@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker::controller {
 namespace {
 
@@ -47,6 +49,7 @@ std::vector<BrokerSessions::Fencing> BrokerSessions::takeDue(const image::Cluste
   });
   std::vector<Fencing> due;
   for (auto& [broker, session] : sessions_) {
+    KLAMM_CHECK(!session.hasBeenDue || !session.whyEnded.empty());  // only ended sessions are fenced
     if (now < session.deadline) continue;
     if (session.whyEnded.empty())
       session.whyEnded = fmt::format("it has sent no heartbeat for {} ms", std::chrono::ceil<Millis>(timeout_).count());

@@ -9,6 +9,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/make_derived.h"
 #include "controller/control.h"
 #include "controller/controller_client.h"
@@ -145,6 +146,7 @@ class ChangeQueue::ChangeWork final : public Work {
       KLAMM_TRY(list.add(protocol::NoOpRecord(), /*version=*/0));
     const auto& records = list.values();
     if (records.empty()) return false;
+    KLAMM_CHECK(replayed_ < records.size());  // otherwise they would be appended twice
     if (!builder_) builder_ = std::make_unique<image::ImageBuilder>(images.working());
     for (const std::size_t end = std::min(records.size(), replayed_ + kReplayedPerStep); replayed_ < end; ++replayed_)
       KLAMM_TRY(builder_->replay(records[replayed_], images.nextOffset() + static_cast<std::int64_t>(replayed_)));

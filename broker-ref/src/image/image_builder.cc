@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "image/acl_image.h"
 #include "image/client_quotas.h"
 #include "protocol/records/abort_transaction_record.h"
@@ -426,6 +427,8 @@ ImageAndDelta ImageBuilder::finish(std::int32_t epoch) {
   merge(base_->topicsByName_, image->topicsByName_, byName);
   merge(base_->topicsById_, image->topicsById_, byId);
   merge(base_->topicsByMetric_, image->topicsByMetric_, byMetric);
+  KLAMM_CHECK(image->topicsByName_.size() == image->topicsById_.size());
+  KLAMM_CHECK(image->topicsByMetric_.size() == image->topicsById_.size());
   std::sort(delta.changedTopics.begin(), delta.changedTopics.end(), byName);
   for (const auto& topic : base_->topicsById_) {
     if (state_->removed.contains(topic->id)) delta.removedTopics.push_back(topic);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "replica/fetch_session.h"
 
 namespace klamm::broker {
@@ -29,11 +30,13 @@ void FollowerSession::remove(const Key& key) {
 }
 
 void FollowerSession::fill(protocol::FetchRequest& request) {
+  KLAMM_CHECK(isFull() || id_ != 0);
   request.sessionId = id_;
   request.sessionEpoch = epoch_;
   if (isFull()) return;  // a full request cannot forget a partition that was removed after it was listed
   auto& topics = request.forgottenTopicsData;
   for (const Key& key : std::exchange(forgotten_, {})) {
+    KLAMM_CHECK(!members_.contains(key));
     if (topics.empty() || topics.back().topicId != key.topicId) topics.emplace_back().topicId = key.topicId;
     topics.back().partitions.push_back(key.partition);
   }

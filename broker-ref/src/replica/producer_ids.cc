@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::broker {
 
 void ProducerIds::take(const RequestBlock& requestBlock, IdCallback done) {
@@ -42,9 +44,11 @@ void ProducerIds::onBlockArrived(std::int64_t first, std::int32_t count, const R
 }
 
 void ProducerIds::requestOnce(const RequestBlock& requestBlock) {
+  KLAMM_CHECK(next_ == end_);
   if (isRequested_) return;
   isRequested_ = true;
   requestBlock();
+  KLAMM_CHECK(waiting_.empty() || isRequested_);  // also if the response came at once
 }
 
 void ProducerIds::onBlockRejected(const Error& error) {
