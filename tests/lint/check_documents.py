@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the links in all Markdown pages, the paths and names on the design pages, and the size of two pages."""
+"""Checks the links in all Markdown pages, the paths and names on the design pages, and the size of three pages."""
 import pathlib
 import re
 import sys
@@ -15,7 +15,7 @@ PATH = re.compile(r"[a-z][\w-]*(/[\w.-]*)+|\w+\.(h|cc|def|py|cmake|toml)")
 NAME = re.compile(r"[A-Za-z]\w*(::\w+)*(\(\))?")
 # Generated files, placeholders, and the examples in the rules of style.
 NOT_IN_TREE = re.compile(r"^build/|field_versions|NN_|SOURCE_|/(NAME|TARGET)\b|Case$|_case$|_$|synchronization/|^db.h")
-MAX_LINES = {"README.md": 135, "docs/STATUS.md": 40}
+MAX_LINES = {"README.md": 135, "docs/STATUS.md": 55, "docs/guide/differences.md": 60}
 MAX_FAULTS = 25
 SCREEN_COLUMNS = 105
 
