@@ -16,9 +16,6 @@ namespace {
 using protocol::WriteTxnMarkersRequest;
 using protocol::WriteTxnMarkersResponse;
 
-/// Short, because the coordinator's other markers for this broker wait for the response.
-constexpr Millis kReplicationTimeout{2'000};
-
 struct WriteTxnMarkers {
   using Request = protocol::WriteTxnMarkersRequest;
   using Response = protocol::WriteTxnMarkersResponse;
@@ -72,7 +69,7 @@ struct WriteTxnMarkers {
                                         .producerEpoch = wanted.producerEpoch,
                                         .isCommit = wanted.transactionResult,
                                         .coordinatorEpoch = wanted.coordinatorEpoch};
-    const AppendParams params{.timeout = kReplicationTimeout,
+    const AppendParams params{.timeout = Millis(broker.config.number("request.timeout.ms")),
                               .origin = log::AppendOrigin::Coordinator,
                               .isV2Marker = wanted.transactionVersion >= 2};
     broker.replicas.append(partition, marker.toBatch(broker.clock.wallMillis()), params, done);

@@ -238,6 +238,8 @@ void NodeComponents::onImageApplied() {
   }
   if (cleaner) cleaner->configure(cleanerConfig());
   if (proxy) proxy->onImageChanged();
+  for (PeerClient* peers : {brokerPeers.get(), sharePeers.get()})
+    if (peers != nullptr) peers->cancelRequestsToFenced(*context->image);
   if (failovers) failovers->update();
   if (lifecycle) startup->onImageApplied(*lifecycle);
 }

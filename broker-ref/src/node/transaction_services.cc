@@ -7,9 +7,6 @@
 namespace klamm::broker {
 namespace {
 
-/// Must exceed the time that the peer waits for its followers.
-constexpr Millis kPeerTimeout{7'000};
-
 [[nodiscard]] coordinator::TransactionConfig coordinatorConfig(const TransactionServices::Options& options) {
   auto config = coordinator::TransactionConfig::from(options.config);
   config.ages = options.ages;
@@ -70,7 +67,8 @@ void TransactionServices::sendOn(client::Channel channel, std::int32_t broker, R
     done(fail(ErrorCode::BrokerNotAvailable));
     return;
   }
-  peers->send(broker, channel, std::move(request), {.timeout = kPeerTimeout}, lifetime_.guard(std::move(done)));
+  const Millis timeout = Millis(options_.config.number("request.timeout.ms")) + kPeerResponseMargin;
+  peers->send(broker, channel, std::move(request), {.timeout = timeout}, lifetime_.guard(std::move(done)));
 }
 
 void TransactionServices::send(std::int32_t broker, protocol::AddPartitionsToTxnRequest request,

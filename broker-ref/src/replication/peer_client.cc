@@ -70,6 +70,17 @@ void PeerClient::learnBrokers(const image::ClusterImage& image, const AddressOf&
     if (const auto address = addressOf(id)) learn(id, *address, broker.epoch);
 }
 
+void PeerClient::cancelRequestsToFenced(const image::ClusterImage& image) {
+  for (const auto& [id, broker] : image.brokers()) {
+    if (!broker.fenced) continue;
+    for (const auto channel : {client::Channel::General, client::Channel::Coordinator}) {
+      const client::ConnectionStatus status = network_.status(id, channel);
+      if (status.inFlight + status.waiting == 0) continue;  // BrokerWatch needs the outcome of its own attempts
+      network_.disconnect(id, channel, Error(ErrorCode::Cancelled, "the broker is fenced"));
+    }
+  }
+}
+
 const net::Endpoint* PeerClient::addressOf(std::int32_t node) const {
   const auto found = peers_.find(node);
   return found == peers_.end() ? nullptr : &found->second.address;

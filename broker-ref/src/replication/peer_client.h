@@ -17,6 +17,9 @@
 
 namespace klamm::broker {
 
+/// How much longer a request waits for its response than the peer waits for its followers.
+inline constexpr Millis kPeerResponseMargin{2'000};
+
 /// Returns true if the connection was refused, or another node responded. The node's process is then not running at
 /// that address.
 [[nodiscard]] bool isAbsent(const Error& error);
@@ -49,6 +52,8 @@ class PeerClient {
   void learn(std::int32_t node, const net::Endpoint& address, std::int64_t epoch = -1);
   /// Learns the brokers' addresses and epochs, and closes the connections to brokers that have none any more.
   void learnBrokers(const image::ClusterImage& image, const AddressOf& addressOf);
+  /// Fails the requests to fenced brokers, except fetches. Such a broker may be frozen, and others have taken over.
+  void cancelRequestsToFenced(const image::ClusterImage& image);
   /// Returns null if the node's address is unknown.
   [[nodiscard]] const net::Endpoint* addressOf(std::int32_t node) const;
 

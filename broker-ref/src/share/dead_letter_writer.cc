@@ -166,7 +166,7 @@ Status DeadLetterWriter::send() {
 
 void DeadLetterWriter::produce(const image::TopicImage& topic, std::int32_t partition, std::int32_t leader,
                                const Buffer& batch) {
-  const auto timeout = static_cast<std::int32_t>(environment_.config.number("share.coordinator.write.timeout.ms"));
+  const auto timeout = static_cast<std::int32_t>(environment_.config.number("request.timeout.ms"));
   if (leader == environment_.brokerId) {
     const auto onAppended = [this](const log::AppendResult& result) { finish(result.error); };
     environment_.replicas.append({topic.name, partition}, batch, {.timeout = Millis(timeout), .topicId = topic.id},
@@ -186,7 +186,8 @@ void DeadLetterWriter::produce(const image::TopicImage& topic, std::int32_t part
 void DeadLetterWriter::finish(const Error& error) {
   KLAMM_CHECK(batchEnd_ > letters_.front().first);  // or the writer would never end
   const TimePoint now = environment_.loop.now();
-  if (error.retriable() && now < progressAt_ + kRetryTimeout) {
+  if (error.retriable()) retryUntil_ = std::min<TimePoint>(retryUntil_, now + kRetryTimeout);
+  if (error.retriable() && now < retryUntil_) {
     attempts_.runBy(now + kRetryDelay);
     return;
   }
@@ -197,6 +198,7 @@ void DeadLetterWriter::finish(const Error& error) {
         error.message());
   } else {
     progressAt_ = now;
+    retryUntil_ = TimePoint::max();
   }
   std::erase_if(letters_, [this](const DeadLetters& letters) { return letters.end <= batchEnd_; });
   if (letters_.empty()) {

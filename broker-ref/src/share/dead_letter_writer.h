@@ -40,7 +40,7 @@ class OriginalReader {
   std::int64_t lastRead_ = -1;
 };
 
-/// Writes one batch at a time. It stops retrying after 30 seconds without a success, because the records hold back
+/// Writes one batch at a time. It stops retrying after 30 seconds of failures, because the records hold back
 /// their share partition. Destroying it abandons the work. Threading: the loop.
 class DeadLetterWriter {
  public:
@@ -79,6 +79,7 @@ class DeadLetterWriter {
   OriginalReader originals_{environment_.keptBatchBytes};
   std::function<void()> done_;
   TimePoint progressAt_ = environment_.loop.now();  ///< the start, or the last success
+  TimePoint retryUntil_ = TimePoint::max();         ///< counts from the first failure, which may itself take that long
   TimePoint nextCreation_ = {};
   Deferred attempts_{environment_.loop, [this] { attempt(); }};
   Lifetime lifetime_;

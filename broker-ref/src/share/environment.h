@@ -1,6 +1,7 @@
 #pragma once
 // The parts of a node that share groups use.
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 
@@ -40,8 +41,9 @@ struct Environment {
       done(Result<typename Request::Response>(fail(ErrorCode::LeaderNotAvailable)));
       return;
     }
-    const Millis timeout(config.number("share.coordinator.write.timeout.ms") + 2'000);  // the peer waits for followers
-    peers->send(broker, channel, std::move(request), {.timeout = timeout}, std::move(done));
+    const Millis wait(
+        std::max(config.number("request.timeout.ms"), config.number("share.coordinator.write.timeout.ms")));
+    peers->send(broker, channel, std::move(request), {.timeout = wait + kPeerResponseMargin}, std::move(done));
   }
 };
 

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <deque>
 
 #include "controller/quorum_controller.h"
@@ -24,6 +25,7 @@ inline const broker::config::BrokerConfig::Entries kBusyCleaner{{"log.roll.ms", 
                                                                 {"log.cleaner.backoff.ms", "50"},
                                                                 {"log.cleaner.min.cleanable.ratio", "0"},
                                                                 {"log.cleaner.delete.retention.ms", "0"}};
+inline const broker::config::BrokerConfig::Entries kDefaultMaxLag{{"replica.lag.time.max.ms", "30000"}};
 
 /// Sends single requests to one broker, without retries.
 class RawClient {
@@ -79,7 +81,8 @@ class Schedule : public testing::Test {
   }
 
   static Settings withShortTimeouts(Settings settings) {
-    settings.emplace_back("replica.lag.time.max.ms", "3000");
+    const auto isMaxLag = [](const auto& setting) { return setting.first == "replica.lag.time.max.ms"; };
+    if (std::ranges::none_of(settings, isMaxLag)) settings.emplace_back("replica.lag.time.max.ms", "3000");
     settings.emplace_back("transaction.abort.timed.out.transaction.cleanup.interval.ms", "100");
     return settings;
   }
@@ -134,6 +137,16 @@ class Schedule : public testing::Test {
     cluster.network.hold([isResponse](const auto& message) {
       return message.api == ApiKey::AlterPartition && message.isResponse == isResponse;
     });
+  }
+  /// Delays the matching responses for the rest of the test.
+  void delayResponses(const Network::Filter& matches, Duration delay) {
+    cluster.network.hold([this, matches, delay](const Network::Message& message) {
+      return message.isResponse && matches(message) && cluster.scheduler.now() < message.sent + delay;
+    });
+    cluster.scheduler.in(50ms, [this, matches = matches, delay] { delayResponses(matches, delay); });
+  }
+  void delayResponses(std::int32_t from, std::int32_t to, Duration delay) {
+    delayResponses([from, to](const auto& message) { return message.from == from && message.to == to; }, delay);
   }
   static protocol::IncrementalAlterConfigsRequest setConfigRequest(std::int8_t type, const std::string& name,
                                                                    const std::string& key, const std::string& value) {

@@ -37,8 +37,9 @@ class ShareSchedule : public Schedule {
     std::int32_t epoch = 0;
   };
 
-  ShareSchedule()
+  explicit ShareSchedule(const char* maxLag = "3000")
       : Schedule(Settings{{"group.share.min.record.lock.duration.ms", "1000"},
+                          {"replica.lag.time.max.ms", maxLag},
                           {"share.coordinator.state.topic.num.partitions", "1"}}) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back(
@@ -239,6 +240,54 @@ TEST_F(CrashWhileArchiving, TheRecordIsArchivedEvenIfItsDeadLetterFails) {
   stop(1);
   expectArchived();
   EXPECT_EQ(letters(), 0U);
+}
+
+/// Broker 2 follows the dead letters. The session holds all three records.
+class SlowShare : public ShareSchedule {
+ protected:
+  SlowShare() : ShareSchedule(/*maxLag=*/"30000") {
+    controller().controller.alterPartitionReassignments({5000, true, {{kDeadLetters, {{0, Ids{1, 2}}}}}},
+                                                        [](const auto&) {});
+    configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
+    awaitStable();
+    join();
+    EXPECT_THAT(fetchUpTo(session, 2), ElementsAre(0, 1, 2));
+  }
+  std::int64_t letters() { return cluster.replica(2, {kDeadLetters, 0})->logEndOffset(); }
+
+  Session session{cluster, 3, "first"};
+};
+
+TEST_F(SlowShare, ADeadLetterWaitsForASlowFollower) {
+  delayResponses(1, 2, 8s);
+  (void)startAcknowledging(session, 0, {kReject});
+  cluster.pass(25s);
+  EXPECT_EQ(letters(), 1);
+}
+
+TEST_F(SlowShare, ADeadLetterIsRetriedAfterARequestThatGetsNoResponse) {
+  (void)startAcknowledging(session, 0, {kReject});
+  awaitHeld(ApiKey::Produce, /*isResponse=*/false);
+  cluster.network.hold([now = cluster.scheduler.now()](const auto& message) {
+    return message.api == ApiKey::Produce && message.sent <= now;
+  });
+  cluster.pass(35s);
+  EXPECT_EQ(letters(), 1);
+}
+
+TEST_F(SlowShare, AnAcknowledgementWaitsForADistantCoordinator) {
+  delayResponses(2, 3, 8s);
+  EXPECT_EQ(startAcknowledging(session, 0, {kAccept})(), ErrorCode::None);
+}
+
+TEST_F(SlowShare, AnAcknowledgementLeavesAFrozenCoordinatorAsSoonAsItIsFenced) {
+  cluster.freeze(2, 60s);
+  const TimePoint start = cluster.scheduler.now();
+  const auto result = startAcknowledging(session, 0, {kAccept});
+  cluster.pass(100ms);
+  cluster.fence(2);
+  EXPECT_EQ(result(), ErrorCode::None);
+  EXPECT_LT(cluster.scheduler.now() - start, 1s);
 }
 
 TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {

@@ -176,6 +176,40 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
 
 INSTANTIATE_TEST_SUITE_P(Protocol, TransactionSchedule, testing::Values(1, 2), testing::PrintToStringParamName());
 
+class SlowTransaction : public TransactionSchedule {
+ protected:
+  SlowTransaction() : TransactionSchedule(kDefaultMaxLag) {
+    EXPECT_EQ(reassign(Ids{3, 2}), ErrorCode::None);
+    awaitStable();
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(Protocol, SlowTransaction, testing::Values(2), testing::PrintToStringParamName());
+
+TEST_P(SlowTransaction, AMarkerWaitsForASlowFollower) {
+  write();
+  delayResponses(3, 2, 8s);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
+  cluster.pass(20s);
+  EXPECT_EQ(std::ranges::count(kinds(), Kind::Commit), 1);
+  EXPECT_EQ(end(/*commits=*/false), ErrorCode::None) << "the first transaction is complete";
+}
+
+TEST_P(SlowTransaction, TheCoordinatorWaitsForASlowFollower) {
+  delayResponses(1, 2, 8s);
+  const protocol::InitProducerIdRequest request{transactionalId, 60'000};
+  EXPECT_EQ(send(coordinator, request, /*version=*/5)().errorCode, ErrorCode::None);
+}
+
+TEST_P(SlowTransaction, AMarkerLeavesAFrozenLeaderAsSoonAsItIsFenced) {
+  write();
+  cluster.freeze(3, 60s);
+  ASSERT_EQ(end(/*commits=*/true), ErrorCode::None);
+  cluster.fence(3);
+  cluster.pass(500ms);
+  EXPECT_EQ(replica(2).lastStableOffset(), 2);
+}
+
 TEST_P(TransactionSchedule, AnAbortInvalidatesAVerificationInProgress) {
   ASSERT_EQ(add(kOrders), ErrorCode::None);
   hold(ApiKey::AddPartitionsToTxn, /*isResponse=*/true);

@@ -70,6 +70,7 @@ TransactionConfig TransactionConfig::from(const config::BrokerConfig& config) {
       .timeoutCheckInterval = Millis(config.number("transaction.abort.timed.out.transaction.cleanup.interval.ms")),
       .idExpiration = Millis(config.number("transactional.id.expiration.ms")),
       .expirationCheckInterval = Millis(config.number("transaction.remove.expired.transaction.cleanup.interval.ms")),
+      .commitTimeout = Millis(config.number("request.timeout.ms")),
       .loadChunkBytes = static_cast<std::size_t>(config.number("transaction.state.log.load.buffer.size"))};
 }
 

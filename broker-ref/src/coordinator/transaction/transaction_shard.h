@@ -23,7 +23,7 @@ struct TransactionConfig {
   Millis timeoutCheckInterval{10'000};
   Millis idExpiration{604'800'000};
   Millis expirationCheckInterval{3'600'000};
-  Millis commitTimeout{5'000};
+  Millis commitTimeout{30'000};  ///< request.timeout.ms
   std::size_t loadChunkBytes = 5'242'880;
   std::size_t maxIds = 1'000'000;  ///< per shard; further ids get COORDINATOR_NOT_AVAILABLE
   std::int16_t featureLevel = 2;   ///< transaction.version; follows the metadata
