@@ -13,7 +13,8 @@ namespace {
 
 constexpr Millis kShortInterval{20};
 constexpr Millis kShortestInterval{5};
-constexpr auto kTimeout = std::chrono::seconds(2);
+constexpr auto kLongestRetryDelay = std::chrono::seconds(2);
+constexpr auto kShortestTimeout = std::chrono::seconds(2);
 constexpr auto kWarnAfter = std::chrono::seconds(3);
 constexpr auto kWarnInterval = std::chrono::minutes(1);
 
@@ -144,7 +145,9 @@ void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) 
     (local_.*local)(std::move(request), onResult);
     return;
   }
-  channel_.send(leader, client::Channel::Coordinator, std::move(request), {.timeout = kTimeout}, onResult);
+  // Half a session leaves time for another heartbeat on a new connection.
+  const auto timeout = std::max<Duration>(options_.sessionTimeout / 2, kShortestTimeout);
+  channel_.send(leader, client::Channel::Coordinator, std::move(request), {.timeout = timeout}, onResult);
 }
 
 void BrokerLifecycle::contactController() {
@@ -199,7 +202,7 @@ void BrokerLifecycle::onRejected(ErrorCode error) {
     loggedRejection_ = message;
     options_.log.warn("{}", message);
   }
-  timer_.setAfter(std::clamp<Duration>(waited / 4, kShortestInterval, kTimeout));
+  timer_.setAfter(std::clamp<Duration>(waited / 4, kShortestInterval, kLongestRetryDelay));
 }
 
 void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& response) {

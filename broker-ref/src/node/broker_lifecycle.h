@@ -29,6 +29,7 @@ class BrokerLifecycle {
   struct Options {
     protocol::BrokerRegistrationRequest registration = {};
     Duration interval = std::chrono::seconds(2);                  ///< broker.heartbeat.interval.ms
+    Duration sessionTimeout = std::chrono::seconds(9);            ///< broker.session.timeout.ms
     Duration registrationTimeout = std::chrono::seconds(60);      ///< for how long the controller may reject the broker
     Duration directoryFailureTimeout = std::chrono::seconds(30);  ///< log.dir.failure.timeout.ms
     std::function<std::int64_t()> metadataOffset = {};

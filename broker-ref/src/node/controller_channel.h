@@ -43,6 +43,7 @@ class ControllerChannel final : public raft::QuorumNetwork {
     PeerClient& sender = Request::kApiKey == protocol::ApiKey::Envelope ? forwarding_ : peers_;
     sender.send(controller, channel, std::move(request), callOptions, std::forward<Callback>(callback));
   }
+  [[nodiscard]] Duration requestTimeout() const noexcept { return options_.requestTimeout; }
   /// Returns the last connection failure of each controller: "node 2: ...; node 3: ...".
   [[nodiscard]] std::string failures();
   /// Completes all pending requests and stops sending.

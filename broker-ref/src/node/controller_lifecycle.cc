@@ -74,7 +74,7 @@ void ControllerLifecycle::join() {
     return;
   }
   auto request = requestFor<protocol::AddRaftVoterRequest>(options_.self);
-  request.timeoutMs = 2000;
+  request.timeoutMs = options_.joinTimeoutMs;
   controller_.addRaftVoter(std::move(request), onResponse([] {}));
 }
 

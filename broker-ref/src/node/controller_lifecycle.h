@@ -20,7 +20,8 @@ class ControllerLifecycle {
     protocol::ControllerRegistrationRequest registration = {};
     raft::Voter self = {};
     std::string clusterId = {};
-    bool joinsVoters = false;  ///< controller.quorum.auto.join.enable
+    bool joinsVoters = false;           ///< controller.quorum.auto.join.enable
+    std::int32_t joinTimeoutMs = 2000;  ///< controller.quorum.request.timeout.ms
   };
   ControllerLifecycle(Options options, controller::ControllerClient& controller, const raft::QuorumCore& quorum,
                       net::Loop& loop);

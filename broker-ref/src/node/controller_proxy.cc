@@ -334,7 +334,7 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
   auto onResponse = [respond = std::move(respond)](const Result<protocol::DescribeQuorumResponse>& response) {
     (*respond)(quorumOf(response));
   };
-  channel_.send(leader, client::Channel::General, std::move(request), {.timeout = std::chrono::seconds(2)},
+  channel_.send(leader, client::Channel::General, std::move(request), {.timeout = channel_.requestTimeout()},
                 lifetime_.guard(std::move(onResponse)));
 }
 

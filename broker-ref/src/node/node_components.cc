@@ -100,7 +100,7 @@ Status NodeComponents::openQuorum() {
                   .nodeId = nodeId,
                   .clusterId = identity.clusterId,
                   .tls = options.tls,
-                  .connectTimeout = quorum.requestTimeout,
+                  .negotiationTimeout = quorum.requestTimeout,
                   .bootstrapServers = quorum.bootstrapServers,
                   .sasl = options.sasl,
                   .log = options.log},
@@ -157,6 +157,7 @@ void NodeComponents::makeLifecycles() {
     ControllerLifecycle::Options settings{.self = {nodeId, quorum.core.self.directory, quorum.ownListeners},
                                           .clusterId = identity.clusterId,
                                           .joinsVoters = options.config.flag("controller.quorum.auto.join.enable")};
+    settings.joinTimeoutMs = static_cast<std::int32_t>(options.config.number("controller.quorum.request.timeout.ms"));
     settings.registration.controllerId = nodeId;
     settings.registration.incarnationId = incarnation;
     image::addEndpoints(options.controllerEndpoints, settings.registration.listeners);
@@ -177,6 +178,7 @@ void NodeComponents::makeLifecycles() {
   settings.registration.previousBrokerEpoch = logs->cleanBrokerEpoch();
   settings.offlineDirectories = [this] { return logs->offlineDirectories(); };
   settings.interval = std::chrono::milliseconds(options.config.number("broker.heartbeat.interval.ms"));
+  settings.sessionTimeout = Millis(options.config.number("broker.session.timeout.ms"));
   settings.registrationTimeout = Millis(options.config.number("initial.broker.registration.timeout.ms"));
   settings.directoryFailureTimeout =
       std::min(Millis(options.config.number("log.dir.failure.timeout.ms")), kLongestInterval);

@@ -11,9 +11,7 @@ namespace {
 [[nodiscard]] client::ClientSettings settingsFor(const PeerClient::Options& options) {
   client::ClientSettings settings;
   settings.clientId = fmt::format("node-{}", options.nodeId);  // link faults identify a node by this id
-  settings.requestTimeout = options.connectTimeout;
-  settings.connectionSetupTimeout = options.connectTimeout;
-  settings.connectionSetupTimeoutMax = options.connectTimeout;
+  settings.requestTimeout = options.negotiationTimeout;
   settings.reconnectBackoff = Millis(20);
   settings.reconnectBackoffMax = Millis(20);
   settings.rebootstrap = false;

@@ -38,8 +38,8 @@ class PeerClient {
     std::int32_t nodeId = -1;
     std::string clusterId = {};
     std::shared_ptr<const net::TlsContext> tls = {};
-    Duration connectTimeout = std::chrono::seconds(2);
-    std::vector<net::Endpoint> bootstrapServers = {};  ///< nodes -1, -2, ...
+    Duration negotiationTimeout = std::chrono::seconds(30);  ///< for ApiVersions on a new connection
+    std::vector<net::Endpoint> bootstrapServers = {};        ///< nodes -1, -2, ...
     std::shared_ptr<const security::SaslSettings> sasl = {};
     Log log = {};  ///< gets only the failures of logins; the callers report the others
   };

@@ -410,5 +410,25 @@ TEST_F(Schedule, AnElectionThatNamesAPartitionTwiceSucceedsTwice) {
   EXPECT_THAT(errors, ElementsAre(ErrorCode::None, ErrorCode::None));
 }
 
+class SlowLink : public Schedule {
+ protected:
+  SlowLink() : Schedule(kDefaultMaxLag) {}
+};
+
+TEST_F(SlowLink, AFollowerConnectsToItsLeader) {
+  delayResponses(1, 2, 3s);
+  createTopic({1, 2}, "min.insync.replicas", "2");
+  produce(1, "record");
+  cluster.pass(12s);
+  EXPECT_THAT(acknowledged, ElementsAre("record"));
+}
+
+TEST_F(SlowLink, ABrokerRegisters) {
+  stop(1);
+  delayResponses([](const auto& message) { return message.api == ApiKey::BrokerRegistration; }, 3s);
+  cluster.start(1);
+  EXPECT_TRUE(cluster.await([this] { return cluster.serves(1); }, 10s));
+}
+
 }  // namespace
 }  // namespace klamm::cluster_sim
