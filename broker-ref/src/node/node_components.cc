@@ -429,7 +429,7 @@ void NodeComponents::wirePeers() {
                                                                       .disk = options.disk,
                                                                       .worker = options.worker,
                                                                       .log = options.log},
-                                              *proxy);
+                                              *proxy, context->image);
   if (quorum.isController) {
     const Millis sessionTimeout(options.config.number("broker.session.timeout.ms"));
     brokerWatch = std::make_unique<BrokerWatch>(BrokerWatch::Options{.controller = *controller,

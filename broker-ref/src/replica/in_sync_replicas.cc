@@ -6,12 +6,6 @@
 #include "image/cluster_image.h"
 
 namespace klamm::broker {
-namespace {
-
-/// How long the high watermark and DeleteRecords wait for a follower that is catching up but is not in the ISR yet.
-constexpr Millis kCatchUpWindow{500};
-
-}  // namespace
 
 using image::contains;
 
@@ -47,19 +41,22 @@ bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd,
                                      [&](const Follower& known) { return known.last.broker == fetch.broker; });
   // A late fetch from the broker's previous process says nothing about its current process.
   if (follower == followers_.end() || fetch.brokerEpoch < follower->last.brokerEpoch) return false;
+  const bool keepsUp = fetch.offset >= std::min(leaderEnd, follower->leaderEndAtLastFetch);
   if (fetch.offset >= leaderEnd)
     follower->caughtUpAt = fetch.time;
-  else if (fetch.offset >= follower->leaderEndAtLastFetch)
+  else if (keepsUp)
     follower->caughtUpAt = std::max(follower->caughtUpAt, follower->last.time);
   const bool isStuck = fetch.offset == follower->last.offset && fetch.offset < leaderEnd;
   follower->last = fetch;
   follower->leaderEndAtLastFetch = leaderEnd;
   if (follower->state == State::InSync || follower->state == State::Proposed) return false;
-  kFollowerStates.move(follower->state, fetch.mayJoin && fetch.time - follower->caughtUpAt < kCatchUpWindow
-                                            ? State::CatchingUp
-                                            : State::Lagging);
-  if (proposal_ || !fetch.mayJoin) return false;
+  if (!fetch.mayJoin) {
+    kFollowerStates.move(follower->state, State::Lagging);
+    return false;
+  }
   if (isStuck) return false;  // Two followers that cannot write would take turns holding back the high watermark.
+  if (keepsUp) kFollowerStates.move(follower->state, State::CatchingUp);
+  if (proposal_) return false;
   if (fetch.offset < requiredEnd) return false;
   kFollowerStates.move(follower->state, State::Proposed);
   follower->caughtUpAt = fetch.time;
@@ -81,12 +78,14 @@ void InSyncReplicas::onSkippedFetch(std::int32_t broker, std::int64_t offset, Ti
   }
 }
 
-bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag) {
+bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag,
+                                 const std::vector<std::int32_t>& liveBrokers) {
   std::vector<std::int32_t> lagging;
   for (Follower& follower : followers_) {
-    if (follower.activeAt && now - *follower.activeAt >= kCatchUpWindow) follower.activeAt.reset();
+    const bool isFenced = !contains(liveBrokers, follower.last.broker);
+    if (follower.activeAt && (isFenced || now - *follower.activeAt > maxLag)) follower.activeAt.reset();
     const Duration lag = now - follower.caughtUpAt;
-    if (follower.state == State::CatchingUp && lag >= kCatchUpWindow)
+    if (follower.state == State::CatchingUp && (isFenced || lag > maxLag))
       kFollowerStates.move(follower.state, State::Lagging);
     if (follower.state == State::InSync && follower.last.offset != leaderEnd && lag > maxLag)
       lagging.push_back(follower.last.broker);

@@ -494,7 +494,8 @@ void ReplicaManager::updateFollowerState(Partition& partition, const FetchParams
   if (partition.inSync().lowWatermark(partition.logStartOffset()) > start) startMoved_.push_back(wanted.partition);
 }
 
-bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& cursor) {
+bool ReplicaManager::dropLaggingFollowers(Duration maxLag, const std::vector<std::int32_t>& liveBrokers,
+                                          TopicPartition& cursor) {
   constexpr int kPerStep = 128;
   const TimePoint now = loop_.now();
   auto next = partitions_.upper_bound(cursor);
@@ -503,7 +504,7 @@ bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& curso
     ++next;
     if (!partition->isLeader()) continue;
     const std::int64_t start = partition->inSync().lowWatermark(partition->logStartOffset());
-    const bool hasProposal = partition->inSync().dropLagging(partition->logEndOffset(), now, maxLag);
+    const bool hasProposal = partition->inSync().dropLagging(partition->logEndOffset(), now, maxLag, liveBrokers);
     if (hasProposal && replication_ != nullptr) replication_->onProposal(*partition);
     if (partition->inSync().lowWatermark(partition->logStartOffset()) > start) startMoved_.push_back(name);
     if (partition->highWatermark() < partition->logEndOffset()) wokenByFollowers_.push_back(name);

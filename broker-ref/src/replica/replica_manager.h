@@ -140,7 +140,7 @@ class ReplicaManager {
   void setReplicationListener(ReplicationListener* listener) noexcept { replication_ = listener; }
   /// For each partition that this broker leads, proposes to drop the followers that have lagged for longer than
   /// `maxLag`. Checks a few partitions after `cursor` and advances it. Returns false at the end.
-  bool dropLaggingFollowers(Duration maxLag, TopicPartition& cursor);
+  bool dropLaggingFollowers(Duration maxLag, const std::vector<std::int32_t>& liveBrokers, TopicPartition& cursor);
   /// Wakes the consumers of a follower whose log or high watermark has changed.
   void onFollowed(Partition& partition, std::uint64_t bytes) {
     scheduleFlush(partition);

@@ -9,8 +9,10 @@ constexpr Millis kLagCheckInterval{250};
 
 }  // namespace
 
-Replication::Replication(ReplicaFetcher::Options options, controller::ControllerClient& controller)
+Replication::Replication(ReplicaFetcher::Options options, controller::ControllerClient& controller,
+                         const std::shared_ptr<const image::ClusterImage>& image)
     : options_(std::move(options)),
+      image_(image),
       maxLag_(
           std::clamp<Millis>(Millis(options_.config.number("replica.lag.time.max.ms")), {}, std::chrono::years(10))),
       lagTimer_(options_.loop, [this] { checkLag(); }),
@@ -51,7 +53,7 @@ void Replication::checkLag() {
   leaver_.expireHandovers();
   if (std::exchange(isCheckingLag_, true)) return;
   options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition()]() mutable {
-    isCheckingLag_ = options_.replicas.dropLaggingFollowers(maxLag_, cursor);
+    isCheckingLag_ = options_.replicas.dropLaggingFollowers(maxLag_, image_->liveBrokers(), cursor);
     return isCheckingLag_;
   }));
 }

@@ -18,7 +18,8 @@ namespace klamm::broker {
 /// Threading: the loop.
 class Replication final : private ReplicationListener {
  public:
-  Replication(ReplicaFetcher::Options options, controller::ControllerClient& controller);
+  Replication(ReplicaFetcher::Options options, controller::ControllerClient& controller,
+              const std::shared_ptr<const image::ClusterImage>& image);
   ~Replication() override;
 
  private:
@@ -29,6 +30,7 @@ class Replication final : private ReplicationListener {
   void checkLag();
 
   ReplicaFetcher::Options options_;
+  const std::shared_ptr<const image::ClusterImage>& image_;  ///< the node's current one
   Duration maxLag_;
   std::map<std::int32_t, std::unique_ptr<ReplicaFetcher>> fetchers_;  ///< by leader
   bool isCheckingLag_ = false;

@@ -207,6 +207,33 @@ TEST_P(Throttle, InSyncReplicasAreNotThrottledAndANewRateAppliesImmediately) {
 
 INSTANTIATE_TEST_SUITE_P(Sides, Throttle, testing::Values("leader", "follower"));
 
+/// Broker 2 is a new replica, and needs a second for each fetch.
+class SlowNewReplica : public Schedule {
+ protected:
+  SlowNewReplica() : Schedule(kDefaultMaxLag) {
+    createTopic({1});
+    delayResponses(1, 2, 1s);
+    EXPECT_EQ(reassign(Ids{1, 2}), ErrorCode::None);
+  }
+  bool produceUntil(const std::function<bool()>& holds) {
+    for (int i = 0; i < 400 && !holds(); ++i) produce(1, std::to_string(i));
+    return holds();
+  }
+  bool isAwaited() { return replica(1).highWatermark() < replica(1).logEndOffset(); }
+};
+
+TEST_F(SlowNewReplica, JoinsTheIsrOfABusyPartition) {
+  EXPECT_TRUE(produceUntil([this] { return state().isr.size() == 2; }));
+}
+
+TEST_F(SlowNewReplica, HoldsBackTheHighWatermarkOnlyUntilItIsFenced) {
+  ASSERT_TRUE(produceUntil([this] { return isAwaited(); }));
+  ASSERT_EQ(state().isr, Ids{1});
+  cluster.kill(2);
+  cluster.pass(500ms);
+  EXPECT_FALSE(isAwaited());
+}
+
 TEST_F(Schedule, DeletingRecordsWaitsForTheInSyncReplicas) {
   createTopic({1, 2, 3});
   produce(1, "deleted");

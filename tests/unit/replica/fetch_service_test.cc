@@ -87,7 +87,7 @@ class IdlePartitions : public ReplicaManagerTest {
     return indexes;
   }
   bool proposesIsr(std::int32_t index) {
-    for (TopicPartition cursor; manager_->dropLaggingFollowers(kMaxLag, cursor);) {
+    for (TopicPartition cursor; manager_->dropLaggingFollowers(kMaxLag, /*liveBrokers=*/{1, 2}, cursor);) {
     }
     return manager_->find({"orders", index})->inSync().proposal().has_value();
   }

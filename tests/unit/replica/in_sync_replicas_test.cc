@@ -21,7 +21,7 @@ class BusyPartition : public testing::Test {
     end_ += 10;
     now_ += kRound;
     (void)replicas_.onFetch({.broker = 2, .mayJoin = true, .offset = offset, .time = now_}, end_, end_);
-    (void)replicas_.dropLagging(end_, now_, kRound * kMaxLagRounds);
+    (void)replicas_.dropLagging(end_, now_, kRound * kMaxLagRounds, /*liveBrokers=*/{1, 2});
   }
 
   InSyncReplicas replicas_{1};
