@@ -409,8 +409,9 @@ Result<ReadResult> PartitionLog::read(std::int64_t offset, std::size_t maxBytes,
     }
     if (end <= first->position) return result;
     std::uint64_t length = end - first->position;
-    result.isLimited = length > maxBytes;
-    if (result.isLimited) {
+    const bool hasLaterRecords = next != segments_.end() && next->first < std::min(upTo, logEndOffset_);
+    result.isLimited = length > maxBytes || hasLaterRecords;
+    if (length > maxBytes) {
       // Return nothing instead of a partial batch, which would give the consumer an error and no progress.
       if (first->size > maxBytes && !minOneMessage) return result;
       KLAMM_TRY_ASSIGN(length, segment.endWithBatch(*first, std::max<std::uint64_t>(maxBytes, first->size)));

@@ -49,7 +49,7 @@ struct AppendResult {
 /// Records that a read found.
 struct ReadResult {
   BufferChain records = {};  ///< whole batches, starting with the one that contains the offset
-  bool isLimited = false;    ///< the byte limit cut the read short
+  bool isLimited = false;    ///< the byte limit or a segment's end cut the read short
   std::int64_t logStartOffset = 0;
   std::vector<AbortedTransaction> aborted = {};  ///< aborted transactions that overlap the records, if requested
 };

@@ -63,7 +63,7 @@ struct FetchedPartition {
   std::optional<DivergingEpoch> divergingEpoch = {};
   BufferChain records = {};
   std::vector<log::AbortedTransaction> aborted = {};
-  bool isLimited = false;           ///< the size limits cut the read short
+  bool isLimited = false;           ///< the size limits or a segment's end cut the read short
   bool isUncommitted = false;       ///< the log extends past what this reader may see
   std::uint64_t totalAppended = 0;  ///< bytes that were ever appended to the partition
   std::uint64_t lastChange = 0;     ///< see Partition::lastChange()

@@ -130,7 +130,8 @@ std::int64_t SharePartitionDriver::availableBytes() {
   const OffsetRange offsets = nextOffsets(1);
   if (offsets.empty()) return 0;
   const auto read = replica()->log().read(offsets.first, INT32_MAX, readableEnd(), /*minOneMessage=*/true);
-  return read ? static_cast<std::int64_t>(read->records.size()) : INT32_MAX;  // the fetch then reports the error
+  if (!read || read->isLimited) return INT32_MAX;  // waiting would not help
+  return static_cast<std::int64_t>(read->records.size());
 }
 
 Result<ChainPart> SharePartitionDriver::read(OffsetRange wanted, const FetchBudget& budget,

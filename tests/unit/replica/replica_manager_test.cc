@@ -406,6 +406,17 @@ TEST_F(ReplicaManagerTest, AFetchAtItsByteLimitDoesNotWaitForMinBytes) {
   EXPECT_EQ(fetched_[0][0].records.size(), 2 * batch.size());
 }
 
+TEST_F(ReplicaManagerTest, AFetchWaitsForMinBytesOnlyInTheLastSegment) {
+  const Buffer batch = batchOf({.records = 10});
+  const auto size = static_cast<std::int32_t>(batch.size());
+  lead({1}, {1}, /*epoch=*/0, /*partitionEpoch=*/0, /*leader=*/1, {.segmentBytes = size});
+  for (int i = 0; i < 2; ++i) append(batch);
+  fetch({.minBytes = 2 * size}, 10);
+  EXPECT_TRUE(fetched_.empty());
+  fetch({.minBytes = 2 * size}, 0);
+  EXPECT_EQ(fetched_.size(), 1U);
+}
+
 TEST_F(ReplicaManagerTest, APartitionErrorCompletesTheFetchImmediately) {
   lead();
   fetch({.maxWait = Millis(500)}, 99);
