@@ -221,7 +221,7 @@ class Backend(abc.ABC):
 
     async def leave(self, error: BaseException | None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
-        if error is None:
+        if error is None or isinstance(error, GeneratorExit):  # the application never sees that one
             await self.close()
             return
         try:

@@ -467,3 +467,16 @@ def test_blocking_callbacks_may_yield(kafka):
         assert list(pool.map(send_and_flush, [0.05, 0.1, 0.15])) == [1, 1, 1]
         producer.send("t", b"", on_delivery=lambda *report: seen.append(report))
         wait_until(lambda: producer.poll() or seen, "poll() has run the callback")
+
+
+def test_a_generator_that_is_closed_waits_for_its_records(kafka, monkeypatch):
+    def send():
+        with klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}) as producer:
+            yield producer.send("t", "tea")
+
+    monkeypatch.setattr("klamm._client.EXIT_TIMEOUT", 0)
+    kafka.create_topic("t")
+    kafka.fail_requests("Produce", "NOT_ENOUGH_REPLICAS")
+    with contextlib.closing(send()) as sends:
+        next(sends)
+    assert kafka.values("t") == [b"tea"]
