@@ -27,13 +27,16 @@ from ._types import OffsetAndMetadata, TopicPartition
 CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], errors.KafkaError | None], object]
 Positions: TypeAlias = dict[TopicPartition, OffsetAndMetadata]
 Records: TypeAlias = list[ConsumerRecord[Any, Any]]
-_TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
+_TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again, if a rebalance has dropped it
+_PUT_BACK = "klamm.put-back"  # as the metadata of a seek, makes the library keep its buffer
 
 
-def first_offsets(records: Sequence[ConsumerRecord]) -> Positions:
+def first_offsets(records: Sequence[ConsumerRecord], metadata: str = "") -> Positions:
+    """Lists the last partition first, so that putting each back at the front of the buffer restores their order."""
     first = {(record.topic, record.partition): record for record in reversed(records)}
     return {
-        TopicPartition(*key): OffsetAndMetadata(record.offset, "", record.leader_epoch) for key, record in first.items()
+        TopicPartition(*key): OffsetAndMetadata(record.offset, metadata, record.leader_epoch)
+        for key, record in first.items()
     }
 
 
@@ -81,8 +84,8 @@ class Reader:
         )
 
     def put_back(self, kept: int = 0) -> None:
-        """Makes the library fetch the taken records again, except for the first `kept`."""
-        self._seek(first_offsets(self.cursor.taken[kept:]))
+        """Returns the taken records to the front of the library's buffer, except for the first `kept`."""
+        self._seek(first_offsets(self.cursor.taken[kept:], _PUT_BACK))
         self.cursor.taken = self.cursor.taken[:kept]
 
     def rewind(self) -> None:
@@ -190,7 +193,7 @@ class Reader:
         self.raise_wakeup()
         listeners.raise_exception()
         if listeners.is_idle() and not backend.is_closing:
-            self._check_blocked()  # first, because the events would fetch the record again
+            self._check_blocked()
             self.run_events(handle)
             listeners.raise_exception()
             self.run_commit_callbacks()

@@ -3,6 +3,7 @@
 #include <klamm/detail/cancellation.h>
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -74,7 +75,7 @@ FetchedPartition* FetchCollector::pickFetched(bool& freed) {
   return next.at == fetched.end() ? nullptr : next.at->get();
 }
 
-bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
+bool FetchCollector::advancePosition(FetchedPartition& fetched, bool keepsDrained, bool& freed) {
   PartitionState* state =
       shared_.subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
   if (state == nullptr) return false;
@@ -82,9 +83,12 @@ bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
   if (const auto lag = state->lag(settings_.fetch.readCommitted))
     shared_.metrics.lag.add(static_cast<double>(*lag), shared_.polledAt());
   if (!fetched.drained()) return true;
-  state->bufferedBytes -= std::min(state->bufferedBytes, fetched.sizeInBytes());
   auto& buffer = shared_.fetched;
-  buffer.erase(std::find_if(buffer.begin(), buffer.end(), [&](const auto& entry) { return entry.get() == &fetched; }));
+  const auto at =
+      std::find_if(buffer.begin(), buffer.end(), [&](const auto& entry) { return entry.get() == &fetched; });
+  if (keepsDrained) drained_.push_back(std::move(*at));
+  state->bufferedBytes -= std::min(state->bufferedBytes, fetched.sizeInBytes());
+  buffer.erase(at);
   freed = true;
   return true;
 }
@@ -92,6 +96,7 @@ bool FetchCollector::advancePosition(FetchedPartition& fetched, bool& freed) {
 Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
   KLAMM_CHECK(!isCollecting_);
   isCollecting_ = true;
+  drained_.clear();
   const PollInterruption interruption(link_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
   std::optional<detail::CancellationGuard> noCancel;
@@ -142,6 +147,30 @@ void FetchCollector::putBackDropped() noexcept {
   if (const auto dropped = unfinished_.takeDropped(); !dropped.empty()) putBack(dropped, nullptr);
 }
 
+bool FetchCollector::restoreTaken(const TopicPartition& partition, const OffsetAndMetadata& to) {
+  const MutexLock lock(shared_.mutex);
+  PartitionState* state = shared_.subscriptions.partitions().edit(partition);
+  if (state == nullptr) return false;
+  auto& buffer = shared_.fetched;
+  const auto isCurrent = [&](const auto& entry) { return entry->source().incarnation == state->incarnation; };
+  const auto isNeeded = [&](const auto& entry) { return isCurrent(entry) && to.offset < entry->position(); };
+  const auto hasRecord = [&](const auto& entry) { return isNeeded(entry) && entry->firstOffset() <= to.offset; };
+  if (std::none_of(drained_.begin(), drained_.end(), hasRecord) &&
+      std::none_of(buffer.begin(), buffer.end(), hasRecord))
+    return false;
+  const auto end = std::stable_partition(drained_.begin(), drained_.end(), isNeeded);
+  buffer.insert(buffer.begin(), std::make_move_iterator(drained_.begin()), std::make_move_iterator(end));
+  drained_.erase(drained_.begin(), end);
+  for (const auto& entry : buffer) {
+    if (!isCurrent(entry)) continue;
+    if (entry->drained()) state->bufferedBytes += entry->sizeInBytes();
+    entry->rewind(to.offset);
+  }
+  state->position.offset = to.offset;
+  state->position.offsetEpoch = to.leaderEpoch;
+  return true;
+}
+
 Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
                                   FetchedPartition*& fetched) {
   // A grown response is handed out in pieces. A slow application could otherwise exceed max.poll.interval.ms.
@@ -174,7 +203,7 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
       const std::uint64_t newBytes = taken.bytesTaken() - bytes;
       fetched = nullptr;
       const bool hasMore = !taken.drained();
-      isCurrent = advancePosition(taken, freed);
+      isCurrent = advancePosition(taken, /*keepsDrained=*/options.onlyTakes, freed);
       hasStoppedInEntry = isCurrent && hasMore && status;
       if (isCurrent) {
         shared_.metrics.bytes += newBytes;

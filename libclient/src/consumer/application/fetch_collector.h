@@ -1,6 +1,7 @@
 #pragma once
 // Takes fetched records out of the buffer for poll(), and advances the positions.
 
+#include <memory>
 #include <vector>
 
 #include "consumer/application/driver_link.h"
@@ -24,6 +25,9 @@ class FetchCollector {
   [[nodiscard]] bool isCollecting() const noexcept { return isCollecting_; }
   /// Puts back the result of the last asyncPoll() if it was destroyed unread. Call it before reading a position.
   void putBackDropped() noexcept;
+  /// Returns a partition's records from `to` onwards to the front of the buffer, after a poll with
+  /// PollOptions::onlyTakes. Returns false, and changes nothing, if they have to be fetched again.
+  [[nodiscard]] bool restoreTaken(const TopicPartition& partition, const OffsetAndMetadata& to);
 
   void disableDecompressionHelper() noexcept { helper_.disable(); }
   void resetOutOfRangeToEarliest() noexcept { resetsToEarliest_ = true; }
@@ -34,8 +38,9 @@ class FetchCollector {
                                   FetchedPartition*& fetched);
   /// Returns the next entry to read, or null. Sets `freed` if it removes a stale one.
   [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_.mutex);
-  /// Returns false if the position has jumped meanwhile. Destroys a drained entry, and then sets `freed`.
-  [[nodiscard]] bool advancePosition(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_.mutex);
+  /// Returns false if the position has jumped meanwhile. Removes a drained entry, and then sets `freed`.
+  [[nodiscard]] bool advancePosition(FetchedPartition& fetched, bool keepsDrained, bool& freed)
+      KLAMM_REQUIRES(shared_.mutex);
   /// Resets or fetches the partition again if the error calls for it. Returns what poll() must throw, if anything.
   [[nodiscard]] Error handleError(const FetchedPartition& fetched, Error error);
   void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
@@ -45,6 +50,7 @@ class FetchCollector {
   DriverLink& link_;
   UnfinishedRecords& unfinished_;
   DecompressionHelper helper_;
+  std::vector<std::unique_ptr<FetchedPartition>> drained_;  ///< by the last collect(), for restoreTaken()
   bool isCollecting_ = false;
   bool resetsToEarliest_ = false;
 };

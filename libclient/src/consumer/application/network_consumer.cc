@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <stop_token>
+#include <string_view>
 #include <utility>
 
 #include "base/backoff.h"
@@ -25,6 +26,8 @@ namespace {
 
 /// Kafka's default timeout for close().
 constexpr Millis kCloseTimeout{30'000};
+/// The metadata of a seek with which the Python package returns records that it has taken but not delivered.
+constexpr std::string_view kPutBackMetadata = "klamm.put-back";
 
 /// The exactly-once loops get the group's metadata just before they send their offsets. Returns an abortable error if
 /// a topic has got a new id since the last poll, because the polled offsets may mean nothing under that id.
@@ -607,6 +610,7 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   if (guard.error()) return guard.error();
   if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
   if (to.leaderEpoch.value_or(0) < 0) to.leaderEpoch.reset();
+  if (hasOnlyTaken_ && to.metadata == kPutBackMetadata && collector_.restoreTaken(partition, to)) return {};
   const auto cluster = thread_->metadata().snapshot();
   const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
   const MutexLock lock(shared_->mutex);

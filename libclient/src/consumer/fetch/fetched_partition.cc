@@ -11,7 +11,10 @@
 namespace klamm::consumer {
 
 FetchedPartition::FetchedPartition(FetchedSource source)
-    : source_(std::move(source)), nextFetch_(source_.fetchOffset), position_(source_.fetchOffset) {
+    : source_(std::move(source)),
+      nextFetch_(source_.fetchOffset),
+      firstOffset_(source_.fetchOffset),
+      position_(source_.fetchOffset) {
   std::sort(source_.aborted.begin(), source_.aborted.end(),
             [](const auto& a, const auto& b) { return a.firstOffset < b.firstOffset; });
 }
@@ -70,8 +73,22 @@ void FetchedPartition::inspect(const Buffer& records) {
   if (intactBytes == 0 && !error_ && !records.empty()) {
     error_ = Error(ErrorCode::MessageTooLarge, "the first batch at this offset does not fit in the fetch response");
   }
-  sizeInBytes_ = intactBytes;
-  batches_ = record::BatchReader(records.slice(0, intactBytes));
+  intact_ = records.slice(0, intactBytes);
+  batches_ = record::BatchReader(intact_);
+}
+
+void FetchedPartition::rewind(std::int64_t offset) {
+  offset = std::max(offset, firstOffset_);
+  if (offset >= position_) return;
+  batches_ = record::BatchReader(intact_);
+  abortedProducers_.clear();
+  nextAborted_ = 0;
+  inBatch_ = false;
+  records_ = {};
+  position_ = offset;
+  epoch_.reset();
+  drained_ = false;
+  readError_ = {};
 }
 
 bool FetchedPartition::inspectMessage(BytesView bytes) {
@@ -87,7 +104,7 @@ bool FetchedPartition::inspectMessage(BytesView bytes) {
 
 std::size_t FetchedPartition::memoryInBytes() const noexcept {
   const bool isCopy = header_.isCompressed() || header_.magic != record::BatchHeader::kMagic;
-  return sizeInBytes_ + (inBatch_ && isCopy ? records_.bytes().size() : 0);
+  return sizeInBytes() + (inBatch_ && isCopy ? records_.bytes().size() : 0);
 }
 
 Status FetchedPartition::readError() const {
@@ -165,7 +182,8 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
     return;
   }
   header_ = (*batch)->header();
-  if (header_.lastOffset() < position_ || shouldSkip(**batch)) {
+  // After rewind(), shouldSkip() must also see the markers before the position.
+  if (shouldSkip(**batch) || header_.lastOffset() < position_) {
     closeBatch();
     return;
   }

@@ -63,7 +63,7 @@ class FetchedPartition {
 
   [[nodiscard]] const FetchedSource& source() const noexcept { return source_; }
   /// Returns the number of bytes that this object keeps in memory.
-  [[nodiscard]] std::size_t sizeInBytes() const noexcept { return sizeInBytes_; }
+  [[nodiscard]] std::size_t sizeInBytes() const noexcept { return intact_.size(); }
   /// Like sizeInBytes(), plus the decompressed records of the open batch.
   [[nodiscard]] std::size_t memoryInBytes() const noexcept;
   [[nodiscard]] std::size_t lastBatchBytes() const noexcept { return lastBatchBytes_; }
@@ -78,7 +78,13 @@ class FetchedPartition {
   [[nodiscard]] bool isBrokerError() const noexcept { return isBrokerError_; }
 
   /// Skips the records before `offset`. Call it before take().
-  void beginAt(std::int64_t offset) noexcept { position_ = std::max(position_, offset); }
+  void beginAt(std::int64_t offset) noexcept {
+    firstOffset_ = std::max(firstOffset_, offset);
+    position_ = firstOffset_;
+  }
+  [[nodiscard]] std::int64_t firstOffset() const noexcept { return firstOffset_; }
+  /// Makes take() return the records from `offset` again, if it has passed any of them.
+  void rewind(std::int64_t offset);
   /// Adds up to `limit` records to `out` as one PartitionRun, which is empty if the position only passed hidden
   /// batches. Returns an error, for the record at position(), only if it added nothing. No more records follow after
   /// damage or once drained. A record that `decoder` rejects is offered again in the next call. Stops at the
@@ -111,12 +117,12 @@ class FetchedPartition {
   [[nodiscard]] Status readError() const;
 
   FetchedSource source_;
-  std::size_t sizeInBytes_ = 0;
   std::size_t lastBatchBytes_ = 0;
   std::int64_t nextFetch_ = 0;
   std::optional<BatchFingerprint> lastBatch_;
   Error error_;  ///< found after the last valid batch
   bool isBrokerError_ = false;
+  Buffer intact_;  ///< all complete, valid batches
   record::BatchReader batches_{Buffer{}};
   std::set<std::int64_t> abortedProducers_;
   std::size_t nextAborted_ = 0;
@@ -132,6 +138,7 @@ class FetchedPartition {
   };
   std::shared_ptr<const RecordMemory> memory_;
 
+  std::int64_t firstOffset_ = 0;
   std::int64_t position_ = 0;
   std::optional<std::int32_t> epoch_;
   std::uint64_t bytesTaken_ = 0;

@@ -101,6 +101,60 @@ async def test_a_deserializer_waits_without_blocking_the_loop(member):
         assert (await anext(consumer.records(timeout=0))).offset == 3
 
 
+class ForgetfulDeserializer(klamm.Deserializer):
+    """Needs a lookup for each value, and keeps only the last result."""
+
+    def __init__(self):
+        self.lookups = []
+
+    def deserialize(self, data, context):
+        if self.lookups[-1:] == [data]:
+            return data
+        assert data not in self.lookups
+        self.lookups.append(data)
+        future = concurrent.futures.Future()
+        future.set_result(None)
+        raise klamm.WouldBlock(future)
+
+
+@pytest.mark.parametrize("read", [klamm.Consumer.poll, lambda consumer: [next(iter(consumer))]])
+def test_a_record_that_waits_for_a_lookup_stays_first(kafka, member, read):
+    kafka.create_topic("many", 4)
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x", "compression.type": "gzip"}) as producer:
+        producer.init_transactions()
+        for turn, end in enumerate([producer.abort_transaction, producer.commit_transaction] * 2):
+            producer.begin_transaction()
+            for number in range(8):
+                producer.send("many", f"{turn} {number}", partition=number % 4)
+            producer.flush()
+            end()
+    member |= {"isolation.level": "read_committed"}
+    seen = []
+    with klamm.Consumer(member, ["many"], value_deserializer=ForgetfulDeserializer()) as consumer:
+        while sum(value.startswith(b"3") for value in seen) < 8:
+            seen += (record.value for record in read(consumer))
+    assert sorted(seen) == [b"%d %d" % (turn, number) for turn in (1, 3) for number in range(8)]
+
+
+@pytest.mark.parametrize("read", [klamm.Consumer.poll, klamm.Consumer.records])
+def test_fetched_records_outlast_an_outage_of_the_registry(kafka, member, committed, read):
+    def deserialize(data):
+        if is_down and data == b"3":
+            raise errors.RegistryUnavailableError()
+        return int(data)
+
+    is_down = True
+    with klamm.Consumer(member, ["t"], value_deserializer=deserialize) as consumer:
+        with pytest.raises(errors.RegistryUnavailableError):
+            while True:
+                list(read(consumer))
+        consumer.commit()
+        with klamm.Admin(kafka.client_config()) as admin:
+            admin.delete_records({T0: 10})
+        is_down = False
+        assert (committed(), [record.value for record in read(consumer, 1)]) == (3, list(range(3, 10)))
+
+
 async def test_a_waiting_serializer_keeps_the_order(kafka):
     waiting = WaitingSerde()
     async with aio.Producer(kafka.client_config(), value_serializer=waiting) as producer:
