@@ -156,7 +156,9 @@ Status DeadLetterWriter::send() {
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
   if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
   const controller::ConfigView view(environment_.config, *environment_.image, environment_.brokerId);
-  const std::int64_t maxBytes = view.topicNumber("max.message.bytes", environment_.image->topicConfigs(topic->name));
+  const auto& configs = environment_.image->topicConfigs(topic->name);
+  const std::int64_t maxBytes =
+      std::min(view.topicNumber("max.message.bytes", configs), view.topicNumber("segment.bytes", configs));
   const Result<Buffer> batch = buildBatch(*source, static_cast<std::size_t>(maxBytes));
   originals_.limitMemory();
   if (!batch) return fail(batch.error());

@@ -290,6 +290,20 @@ TEST_F(SlowShare, AnAcknowledgementLeavesAFrozenCoordinatorAsSoonAsItIsFenced) {
   EXPECT_LT(cluster.scheduler.now() - start, 1s);
 }
 
+TEST_F(ShareSchedule, ABatchOfDeadLettersFitsIntoASegment) {
+  configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
+  configureGroup("errors.deadletterqueue.copy.record.enable", "true");
+  configure(2, kDeadLetters, "max.message.bytes", "10000000");
+  configure(2, kDeadLetters, "segment.bytes", "1048576");
+  for (const char filler : {'d', 'e'}) produce(3, std::string(600'000, filler));
+  join();
+  Session session(cluster, 3, "first");
+  ASSERT_EQ(fetchUpTo(session, 4).size(), 5U);
+  (void)startAcknowledging(session, 3, {kReject, kReject});
+  cluster.pass(1s);
+  EXPECT_EQ(cluster.replica(1, {kDeadLetters, 0})->logEndOffset(), 2);
+}
+
 TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
   constexpr int kJobs = 40;
   configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
