@@ -16,6 +16,8 @@ namespace {
 constexpr Millis kFirstBackoff{2};
 /// How soon a waiting partition notices that its throttle was lifted.
 constexpr Millis kThrottleCheck{250};
+/// Keeps a response well below ClientSettings::maxResponse.
+constexpr std::int64_t kMaxFetchBytes = std::int64_t{512} * 1024 * 1024;
 constexpr int kPartitionsPerStep = 128;
 constexpr int kFailuresUntilWarning = 12;
 
@@ -192,7 +194,8 @@ void ReplicaFetcher::send(protocol::FetchRequest request) {
   request.replicaState = {options_.brokerId, options_.brokerEpoch};
   request.maxWaitMs = polls ? static_cast<std::int32_t>(wait.count()) : 0;
   request.minBytes = static_cast<std::int32_t>(config.number("replica.fetch.min.bytes"));
-  request.maxBytes = static_cast<std::int32_t>(config.number("replica.fetch.response.max.bytes"));
+  request.maxBytes =
+      static_cast<std::int32_t>(std::min(config.number("replica.fetch.response.max.bytes"), kMaxFetchBytes));
   kStates.move(state_, polls ? State::Polling : State::Fetching);
   options_.peers.send(
       leader_, client::Channel::Fetch, std::move(request),

@@ -129,16 +129,30 @@ TEST_F(UnavailablePartition, AReplicaIsOfflineIfItsBrokerLacksItsDirectory) {
   }
 }
 
-using FetchingFollower = UnavailablePartition;
+class FetchingFollower : public UnavailablePartition {
+ protected:
+  /// Returns the leader's end of the connection, which has the first Fetch.
+  auto& startFetching() {
+    peers.learn(kPeer, {"peer", 9092});
+    elect(kPeer);
+    fetcher.add(partition());
+    loop_.advance(Millis(10));
+    EXPECT_EQ(transport.connections.size(), 1U);
+    auto& leader = transport.last();
+    leader.open();
+    protocol::ApiVersionsResponse versions;
+    versions.apiKeys.push_back({static_cast<std::int16_t>(protocol::ApiKey::Fetch), 0, 17});
+    leader.respond(leader.takeRequest(), versions);
+    return leader;
+  }
 
-TEST_F(FetchingFollower, IgnoresTheResponseAfterBecomingLeaderInTheSameEpoch) {
   BrokerContext& context = node_->context();
-  klamm::test::FakeTransport transport(loop_);
-  PeerClient peers({.transport = &transport, .random = random_.get(), .nodeId = context.nodeId});
-  peers.learn(kPeer, {"peer", 9092});
-  ReplicaFetcher fetcher({.brokerId = context.nodeId,
+  config::BrokerConfig fetcherConfig = config_;
+  klamm::test::FakeTransport transport{loop_};
+  PeerClient peers{{.transport = &transport, .random = random_.get(), .nodeId = context.nodeId}};
+  ReplicaFetcher fetcher{{.brokerId = context.nodeId,
                           .brokerEpoch = context.brokerEpoch,
-                          .config = config_,
+                          .config = fetcherConfig,
                           .loop = loop_,
                           .slicer = context.slicer,
                           .replicas = context.replicas,
@@ -147,16 +161,18 @@ TEST_F(FetchingFollower, IgnoresTheResponseAfterBecomingLeaderInTheSameEpoch) {
                           .disk = disk_,
                           .worker = worker_,
                           .log = {}},
-                         kPeer);
-  elect(kPeer);
-  fetcher.add(partition());
-  loop_.advance(Millis(10));
-  ASSERT_EQ(transport.connections.size(), 1U);
-  auto& leader = transport.last();
-  leader.open();
-  protocol::ApiVersionsResponse versions;
-  versions.apiKeys.push_back({static_cast<std::int16_t>(protocol::ApiKey::Fetch), 0, 17});
-  leader.respond(leader.takeRequest(), versions);
+                         kPeer};
+};
+
+TEST_F(FetchingFollower, AsksForLessThanItsConnectionAccepts) {
+  fetcherConfig = config::BrokerConfig::make({{"replica.fetch.response.max.bytes", "2147483647"}}).value();
+  const protocol::RequestFrame frame = startFetching().takeRequest();
+  const auto request = protocol::decode<protocol::FetchRequest>(frame.body, frame.version()).value();
+  EXPECT_LT(static_cast<std::size_t>(request.maxBytes), client::ClientSettings().maxResponse);
+}
+
+TEST_F(FetchingFollower, IgnoresTheResponseAfterBecomingLeaderInTheSameEpoch) {
+  auto& leader = startFetching();
   const auto respondWithRecordAt = [&](std::int64_t offset) {
     record::BatchBuilder builder;
     ASSERT_TRUE(builder.append(log::test::kNow, std::nullopt, asBytes("value")));
