@@ -166,6 +166,29 @@ TEST_F(NodeHealthTest, ANodeThatAnswersAgainIsUsedAgain) {
   EXPECT_EQ(general_->unread(), 1U);
 }
 
+TEST_F(NodeHealthTest, AHandshakeAfterATimeoutDoesNotEndTheSearchForAnotherNode) {
+  send(1, "stuck", Millis(100));
+  loop_.advance(Millis(200));
+  loop_.advance(Millis(200));
+  open(Channel::General);
+  send(kAnyNode, "a");
+  ASSERT_EQ(transport_.last().to.host, "two");
+  FakeConnection& secondBroker = negotiate();
+  for (const char* name : {"b", "c", "d"}) send(kAnyNode, name);
+  EXPECT_EQ(secondBroker.unread(), 3U);
+}
+
+TEST_F(NodeHealthTest, ACallForAnyNodeDoesNotWaitForANodeThatReconnectsAfterATimeout) {
+  send(1, "stuck", Millis(100));
+  loop_.advance(Millis(200));
+  loop_.advance(Millis(200));
+  open(Channel::Coordinator);
+  send(1, "stuck again");
+  send(kAnyNode, "a");
+  ASSERT_EQ(transport_.last().to.host, "two");
+  EXPECT_EQ(negotiate().unread(), 1U);
+}
+
 TEST_F(NodeHealthTest, ANodeThatRefusesIsLeftOnceAnotherHasAnswered) {
   for (int i = 0; i < 3; ++i) refuse(kAnyNode, ErrorCode::LeaderNotAvailable);
   ASSERT_EQ(transport_.last().to.host, "two");

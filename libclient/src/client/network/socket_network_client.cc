@@ -27,11 +27,12 @@ constexpr std::chrono::minutes kFailureMemory{1};
 
 /// The order in which nodes get the calls that any node can serve.
 enum class NodeReadiness : std::uint8_t {
-  Ready,        ///< the fewest requests first
-  Refusing,     ///< ready, but it throttles us or has refused a request; the oldest refusal first
-  Connecting,   ///< the fewest requests first
-  Unconnected,  ///< those that are connected on another channel first, and otherwise in random order
-  Failing,      ///< it has timed out or cannot be reached; these nodes take turns
+  Ready,         ///< the fewest requests first
+  Refusing,      ///< ready, but it throttles us, or a request was refused or timed out; the oldest refusal first
+  Connecting,    ///< the fewest requests first
+  Reconnecting,  ///< connecting, and it will then count as Refusing
+  Unconnected,   ///< those that are connected on another channel first, and otherwise in random order
+  Failing,       ///< it has timed out or cannot be reached; these nodes take turns
 };
 
 /// The node with the lowest rank gets the call.
@@ -91,7 +92,7 @@ struct SocketNetworkClient::EligibleNode {
     if (status.retryAt > now || isUnreachable())
       return {NodeReadiness::Failing, status.retryAt.time_since_epoch().count()};
     if (general() && general()->state() != ConnectionState::State::Disconnected)
-      return {NodeReadiness::Connecting, load};
+      return {counts(failures.refusedAt) ? NodeReadiness::Reconnecting : NodeReadiness::Connecting, load};
     return {NodeReadiness::Unconnected, isConnected() ? 0 : 1};
   }
 };
@@ -322,7 +323,8 @@ void SocketNetworkClient::onTimeout(NodeId node) {
     MutexLock lock(mutex_);
     const auto at = brokers_.find(node);
     if (at == brokers_.end()) return;
-    at->second.failures.timedOutAt = now;
+    // A node with a hung disk still completes handshakes. After one, the timeout therefore counts as a refusal.
+    at->second.failures = {.timedOutAt = now, .refusedAt = now};
     if (brokers_.size() == 1) return;
   }
   if (const auto general = existing(node, Channel::General))
@@ -488,7 +490,8 @@ NodeId SocketNetworkClient::leastLoaded() {
   }
   if (!best) return kAnyNode;
   // A node that refuses is at least alive. Leave it only once another has answered, since that one may be frozen.
-  if (best->readiness == NodeReadiness::Refusing && spare) connect(spare->node, Channel::General);
+  const bool hasRefused = best->readiness == NodeReadiness::Refusing || best->readiness == NodeReadiness::Reconnecting;
+  if (hasRefused && spare) connect(spare->node, Channel::General);
   return best->node;
 }
 
