@@ -214,5 +214,22 @@ TEST(FetchSession, FullFetchListsStarvedPartitionsFirst) {
   EXPECT_EQ(read, std::vector<int>(5, 2));
 }
 
+/// Only the first partition with records may exceed its limit.
+TEST(FetchSession, FullFetchStartsWithAPartitionThatWasSkippedBetweenTwoOthers) {
+  FetchSession session;
+  FetchTargets wanted;
+  for (std::int32_t i = 0; i < 3; ++i) wanted[{"a", i}] = {.topicId = kA};
+  (void)next(session, wanted);
+  auto response = responseOf(0, {{kA, 0}, {kA, 2}});
+  for (auto& topic : response.responses) topic.partitions[0].records = BufferChain(Buffer::copyOf(asBytes("x")));
+  ASSERT_TRUE(session.onResponse(response));
+  FetchTargets paused = wanted;
+  paused.erase({"a", 0});
+  for (const FetchTargets& partitions : {wanted, paused, wanted}) {
+    EXPECT_EQ(next(session, partitions).topics.at(0).partitions.at(0).partition, 1);
+    session.onFailed();
+  }
+}
+
 }  // namespace
 }  // namespace klamm::consumer

@@ -37,7 +37,7 @@ void addForgotten(std::vector<Request::ForgottenTopic>& topics, const TopicParti
 
 bool FetchSession::want(RequestedPartition partition) {
   Entry& entry = entries_[{partition.name->topic, partition.name->partition}];
-  if (!entry.name) entry.name = partition.name;
+  if (!entry.name) entry = {.name = partition.name, .turn = lastTurn_};
   const bool wasSent = entry.sent && entry.sent->incarnation == partition.incarnation;
   setWanted(entry, std::move(partition));
   return wasSent;
@@ -103,13 +103,11 @@ void FetchSession::fill(Request& request) {
   if (full_) {
     for (auto& [key, entry] : entries_) noteChanged(entry);
   }
-  std::sort(changed_.begin(), changed_.end(), [](const Entry* a, const Entry* b) { return *a->name < *b->name; });
-  if (full_) {
-    // A response may fill up before it reaches the last partitions. Within a session, the broker serves those next. For
-    // a full request, we list them first.
-    const auto wasServed = [this](const Entry* entry) { return *entry->name <= lastRead_; };
-    std::rotate(changed_.begin(), std::partition_point(changed_.begin(), changed_.end(), wasServed), changed_.end());
-  }
+  // A response may fill up, and only its first batch may exceed a limit. So the partitions take turns at the front.
+  // Within a session, the broker sees to that.
+  std::sort(changed_.begin(), changed_.end(), [this](const Entry* a, const Entry* b) {
+    return full_ && a->turn != b->turn ? a->turn < b->turn : *a->name < *b->name;
+  });
   for (Entry* entry : changed_) {
     const FetchTarget* known = entry->sent && !full_ ? &entry->sent->target : nullptr;
     const FetchTarget* target = entry->wanted ? &entry->wanted->target : nullptr;
@@ -152,11 +150,13 @@ bool FetchSession::onPreview(std::int32_t sessionId) noexcept {
   return true;
 }
 
-void FetchSession::noteLastRead(const protocol::FetchResponse& response) {
+void FetchSession::moveServedToEnd(const protocol::FetchResponse& response) {
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
       if (!partition.records || partition.records->size() == 0) continue;
-      lastRead_ = *find(topic.topic, topic.topicId, partition.partitionIndex)->name;
+      const TopicPartition& name = *find(topic.topic, topic.topicId, partition.partitionIndex)->name;
+      ++lastTurn_;
+      entries_.at({name.topic, name.partition}).turn = lastTurn_;
     }
   }
 }
@@ -171,7 +171,7 @@ bool FetchSession::onResponse(const protocol::FetchResponse& response) {
     epoch_ = 0;
     return false;
   }
-  if (full_) noteLastRead(response);
+  if (full_) moveServedToEnd(response);
   if (response.sessionId == 0) {  // the broker gave no session, or has closed it
     id_ = 0;
     epoch_ = 0;

@@ -98,6 +98,7 @@ class FetchSession {
     std::shared_ptr<const TopicPartition> name = {};  ///< owns the text of the key
     std::optional<RequestedPartition> wanted = {};
     std::optional<RequestedPartition> sent = {};  ///< in the last request
+    std::uint64_t turn = 0;                       ///< a full request lists the lowest first
     bool isChanged = false;                       ///< it is in changed_
   };
   struct Topic {
@@ -111,13 +112,13 @@ class FetchSession {
   void noteSent(Entry& entry);
   bool knowsAll(const protocol::FetchResponse& response) const;
   void advanceEpoch() noexcept;
-  void noteLastRead(const protocol::FetchResponse& response);
+  void moveServedToEnd(const protocol::FetchResponse& response);
 
   std::int32_t id_ = 0;
   std::int32_t epoch_ = 0;
   bool usesTopicIds_ = false;
   bool full_ = true;
-  TopicPartition lastRead_;  ///< the last partition that had records in the answer to a full request
+  std::uint64_t lastTurn_ = 0;
   std::unordered_map<Key, Entry, KeyHash> entries_;
   std::vector<Entry*> changed_;  ///< since the last request
   std::size_t wantedCount_ = 0;
