@@ -244,7 +244,7 @@ std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitOrClaim(const
       if (failure->isMiss && failure->startedAt > query.receivedAt) return failure;
       notBefore = failure->startedAt + kMissInterval;
     }
-    if (outage_ && now < outage_->heldUntil) return outage_;
+    if (query.writer == nullptr && outage_ && now < outage_->heldUntil) return outage_;
     if (running_.insert(query.key).second) return nullptr;
     // Another thread may claim the key first, so a new miss must end the wait too.
     const auto isOver = [&, before = failures_.find(query.key)]() KLAMM_REQUIRES(mutex_) {
@@ -274,7 +274,8 @@ void RegistryClient::cacheResult(const Query& query, Lookup lookup, int status) 
   } else if (kept->result.error().retriable()) {
     const std::string schema = query.writer != nullptr ? query.key : query.id.text();
     // A 500 or a malformed response may concern only this schema. Any other transient failure, or a second schema that
-    // fails in a row, counts as an outage. All lookups that miss the cache then fail without a request for a while.
+    // fails in a row, counts as an outage. All readers that miss the cache then fail without a request for a while.
+    // Writers still ask, because a failed send is not repeated like a failed poll.
     const bool mayConcernOneSchema =
         (status == 500 || status == 200) && (lastUnavailable_.empty() || lastUnavailable_ == schema);
     if (!mayConcernOneSchema) outage_ = kept;

@@ -95,7 +95,7 @@ class RegistryClient {
   std::set<std::string> running_ KLAMM_GUARDED_BY(mutex_);
   LruCache<Lookup> successes_ KLAMM_GUARDED_BY(mutex_);
   LruCache<Lookup> failures_ KLAMM_GUARDED_BY(mutex_);             ///< separate, so that garbage cannot evict schemas
-  std::shared_ptr<const Lookup> outage_ KLAMM_GUARDED_BY(mutex_);  ///< a failure that is repeated for all keys
+  std::shared_ptr<const Lookup> outage_ KLAMM_GUARDED_BY(mutex_);  ///< a failure that is repeated for all ids
   std::string lastUnavailable_ KLAMM_GUARDED_BY(mutex_);
 };
 
