@@ -80,7 +80,9 @@ KLAMM_API int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, in
 /* These are the two halves of a poll, for a binding that returns one record at a time. Each counts as a poll for
  * max.poll.interval.ms, and starts the auto commit if that is due.
  *
- * The first runs rebalances, listeners and commit callbacks, and updates the descriptor. It takes no records.
+ * The first runs rebalances, listeners and commit callbacks, and updates the descriptor. It takes no records. Only
+ * its next call looks up positions after on_partitions_assigned, or rejoins after on_partitions_lost. A binding can
+ * thus wait for a listener's coroutine, or raise its exception, between the two calls.
  *
  * The second gets up to `limit` records, and at most max.poll.records. It gets none while the first has work to do, so
  * call that after an empty result. *records must be NULL, or an earlier result, which is emptied and reused. Unlike

@@ -17,6 +17,7 @@ class Listeners:
     def __init__(self, backend: Backend) -> None:
         self.functions: dict[str, Listener | None] = {}
         self.task: asyncio.Task[None] | None = None
+        self.events = 0  # counts the calls from the library
         self._backend = backend
         self._is_calling = False
         self._raised: list[BaseException] = []
@@ -51,6 +52,7 @@ class Listeners:
             raise self._raised.pop(0)
 
     def _on_event(self, event: tuple[str, _library.Rows]) -> None:
+        self.events += 1
         self.notify(event[0], _library.partitions_in(event[1]), may_extend=event[0] == "on_partitions_revoked")
 
     def notify(self, name: str, partitions: list[TopicPartition], may_extend: bool) -> None:

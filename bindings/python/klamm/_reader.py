@@ -192,7 +192,10 @@ class Reader:
         backend, listeners = self._backend, self.listeners
         self.raise_wakeup()
         listeners.raise_exception()
-        if listeners.is_idle() and not backend.is_closing:
+        events = None
+        # After a listener, the library needs another call before it looks up positions or rejoins.
+        while events != listeners.events and listeners.is_idle() and not backend.is_closing:
+            events = listeners.events
             self._check_blocked()
             self.run_events(handle)
             listeners.raise_exception()

@@ -240,7 +240,6 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
     client::CallOptions options = router_.callOptions(spec_.deadline);
     options.minVersion = spec_.minVersion;
     options.maxVersion = spec_.maxVersion;
-    options.mayBeHeld = HasBrokerTimeout<Request>;
     brokerTimeout_ = router_.brokerTimeout(spec_.deadline);
     sentAt_ = router_.client().loop().now();
     router_.client().network().template sendBuilt<Request>(

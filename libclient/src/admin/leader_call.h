@@ -133,7 +133,6 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     client::CallOptions options = router_.callOptions(spec_->deadline);
     Request request = spec_->build(partitions, options);
     if constexpr (HasBrokerTimeout<Request>) {
-      options.mayBeHeld = true;
       request.timeoutMs = static_cast<std::int32_t>(router_.brokerTimeout(spec_->deadline).count());
     }
     wasSent_ = false;

@@ -194,10 +194,12 @@ Error Processor::commitAsync(TimePoint now) {
     return {};
   }
   nextCommit_ = TimePoint::max();
-  return consumer_->commitAsync(std::move(commit.offsets), [this, progress = std::move(commit.progress)](
-                                                               const OffsetMap& offsets, const Error& error) {
-    onCommit(offsets, progress, error);
-  });
+  const auto stored = std::make_shared<OffsetMap>();
+  return consumer_->commitAsync(
+      std::move(commit.offsets), stored,
+      [this, stored, progress = std::move(commit.progress)](const OffsetMap& offsets, const Error& error) {
+        onCommit(error ? *stored : offsets, progress, error);
+      });
 }
 
 void Processor::reportSlowHandlers(TimePoint now) {
@@ -213,14 +215,11 @@ void Processor::reportSlowHandlers(TimePoint now) {
   }
 }
 
-void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Progress>& progress, const Error& error) {
+void Processor::onCommit(const OffsetMap& stored, const std::vector<Commit::Progress>& progress, const Error& error) {
   KLAMM_CHECK(nextCommit_ == TimePoint::max() && !mayCommitEarly_);  // one commit at a time
-  if (!error) {
-    dispatcher_->with([&](Scheduler& scheduler) { scheduler.onCommitted(progress); });
-    static_cast<void>(consumer_->releaseResets(offsets));  // fails only if the consumer has failed or is closed
-  } else if (!error.retriable() && !isCausedByRebalance(error)) {
-    dispatcher_->abort(exceptionOf(error));
-  }
+  dispatcher_->with([&](Scheduler& scheduler) { scheduler.onCommitted(progress, stored); });
+  static_cast<void>(consumer_->releaseResets(stored));  // fails only if the consumer has failed or is closed
+  if (error && !error.retriable() && !isCausedByRebalance(error)) dispatcher_->abort(exceptionOf(error));
   mayCommitEarly_ = !error;
   nextCommit_ = clock_.now() + (error ? settings_.retryBackoff : settings_.commitInterval);
   consumer_->wakeup();  // poll() needs a new timeout

@@ -45,7 +45,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   [[nodiscard]] Error poll(TimePoint until);
   [[nodiscard]] Error pause(const TopicPartition& partition);
   [[nodiscard]] Error commitAsync(TimePoint now);
-  void onCommit(const OffsetMap& offsets, const std::vector<Commit::Progress>& progress, const Error& error);
+  void onCommit(const OffsetMap& stored, const std::vector<Commit::Progress>& progress, const Error& error);
 
   void onPartitionsAssigned(const TopicPartitions& partitions) override;
   void onPartitionsRevoked(const TopicPartitions& partitions) override;

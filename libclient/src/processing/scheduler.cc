@@ -164,7 +164,7 @@ FetchGrant Scheduler::grantFetch(const FetchedBytes& fetched, std::int64_t minim
     return {.partitionBytes = static_cast<std::int32_t>(std::clamp<std::int64_t>(bytes, kMinFetchBytes, INT32_MAX))};
   }
   // Fetching a batch again is the price for not letting stuck partitions stop all the others.
-  const bool isIdle = turns_.empty() && counts_.running < options_.concurrency;
+  const bool isRoomWanted = counts_.paused < std::ssize(current_);
   FetchGrant grant;
   for (const auto& [partition, bytes] : fetched) {
     Assignment* assignment = find(partition);
@@ -176,7 +176,7 @@ FetchGrant Scheduler::grantFetch(const FetchedBytes& fetched, std::int64_t minim
       assignment->progressAt = now;
     }
     const bool isLargest = !grant.discard || bytes > fetched.at(*grant.discard);
-    if (isIdle && now - assignment->progressAt >= kStuckTime && isLargest) grant.discard = partition;
+    if (isRoomWanted && now - assignment->progressAt >= kStuckTime && isLargest) grant.discard = partition;
   }
   return grant;
 }
@@ -412,10 +412,10 @@ Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& reset
   return commit;
 }
 
-void Scheduler::onCommitted(const std::vector<Commit::Progress>& progress) {
+void Scheduler::onCommitted(const std::vector<Commit::Progress>& progress, const OffsetMap& stored) {
   for (const Commit::Progress& entry : progress) {
     const auto found = assignments_.find(entry.assignment);
-    if (found == assignments_.end() || found->second.isAbandoned) continue;
+    if (found == assignments_.end() || found->second.isAbandoned || !stored.contains(found->second.partition)) continue;
     found->second.committedSequence = entry.sequence;
     found->second.committedOffset = entry.offset;
     maybeResume(found->second);

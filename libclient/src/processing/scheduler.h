@@ -188,7 +188,8 @@ class Scheduler {
   /// a position must have been admitted. Also resumes those for which other partitions have made room.
   /// An offset in `resets` is returned even if it was committed before, because its topic may be a new one.
   [[nodiscard]] Commit startCommit(const OffsetMap& positions, const OffsetMap& resets = {});
-  void onCommitted(const std::vector<Commit::Progress>& progress);
+  /// Notes the progress of the partitions in `stored`.
+  void onCommitted(const std::vector<Commit::Progress>& progress, const OffsetMap& stored);
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
   [[nodiscard]] bool takeNeedsPoll() noexcept { return std::exchange(needsPoll_, false); }

@@ -101,6 +101,14 @@ Config withoutProducerTuning(Config config) {
   return config;
 }
 
+/// A rebalance removes a silent member after max.poll.interval.ms, even if its session would last longer. The result
+/// leaves time for the next heartbeat, or a healthy member would keep stopping.
+Millis classicSessionTimeout(const Config& consumer) {
+  const auto get = [&](auto key) { return consumer.get(key, ClientKind::Consumer); };
+  const Millis rebalanceTimeout = std::max(get(config::maxPollIntervalMs), 2 * get(config::heartbeatIntervalMs));
+  return std::min(get(config::sessionTimeoutMs), rebalanceTimeout);
+}
+
 }  // namespace
 
 Result<Settings> Settings::from(const Config& given, Options options) {
@@ -115,10 +123,10 @@ Result<Settings> Settings::from(const Config& given, Options options) {
   const auto get = [&](auto key) { return settings.consumer.get(key, ClientKind::Consumer); };
   settings.group = get(config::groupId);
   settings.commitInterval = get(config::autoCommitIntervalMs);
-  settings.retryBackoff = get(config::retryBackoffMs);
+  settings.retryBackoff = std::min(get(config::retryBackoffMs), get(config::retryBackoffMaxMs));
   settings.maxPollInterval = get(config::maxPollIntervalMs);
   const bool isClassic = ::strcasecmp(get(config::groupProtocol).c_str(), "classic") == 0;
-  settings.sessionTimeout = isClassic ? get(config::sessionTimeoutMs) : settings.options.sessionTimeout;
+  settings.sessionTimeout = isClassic ? classicSessionTimeout(settings.consumer) : settings.options.sessionTimeout;
   settings.fetchMaxBytes = get(config::fetchMaxBytes);
   checked.add(require(!settings.group.empty(), "a parallel consumer needs a group.id"));
   checked.add(require(!get(config::enableAutoCommit),

@@ -166,7 +166,6 @@ TEST_F(NetworkAdminTest, ALongCallIsSplitIntoRequestsThatEndBeforeTheRequestTime
   respondToMetadata();
   auto first = network().take<protocol::CreateTopicsRequest>();
   EXPECT_EQ(first.request.timeoutMs, 27'000);
-  EXPECT_TRUE(first.options().mayBeHeld);
   client_->loop().advance(Millis(27'000));
   first.respond(created("t", ErrorCode::RequestTimedOut));
   client_->loop().advance(Millis(130));

@@ -54,7 +54,7 @@ class Login : public NetworkClientTest {
 TEST_F(Login, ReauthenticateUnderLoad) {
   FakeConnection& connection = idleConnection();
   loop_.advance(8s);
-  sendWith(1, "held", {.timeout = 60s, .mayBeHeld = true});
+  sendWith(1, "held", {.timeout = 60s});
   const auto held = onlyRequest(connection, ApiKey::Metadata);
   loop_.advance(1600ms);
   send(1, "next", 5s);

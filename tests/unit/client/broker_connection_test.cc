@@ -183,8 +183,8 @@ TEST_F(NetworkClientTest, AStallIsNoticedAfterTheCallerHasLeft) {
   EXPECT_EQ(ended_, Ended{"a REQUEST_TIMED_OUT"});
 }
 
-TEST_F(NetworkClientTest, WaitingForAHeldRequestDoesNotCountAsAStall) {
-  sendWith(1, "held", {.timeout = Millis(500), .mayBeHeld = true});
+TEST_F(NetworkClientTest, WaitingForAnEarlierRequestDoesNotCountAsAStall) {
+  send(1, "held", Millis(500));
   send(1, "next", Millis(500));
   FakeConnection& connection = negotiate();
   loop_.advance(Millis(450));

@@ -104,6 +104,26 @@ TEST(AutoCommit, ZeroIntervalCommitsNewPositionsButNotOnEveryIdlePoll) {
   EXPECT_LE(fixture.broker.commits.size(), before + 2);
 }
 
+TEST(AutoCommit, SlowCommitsDoNotPileUpWithTheConsumerProtocol) {
+  ConsumerSettings settings = byHand();
+  settings.autoCommit = true;
+  settings.autoCommitInterval = Duration::zero();
+  settings.group.protocol = GroupProtocol::Consumer;
+  ConsumerFixture fixture(settings);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.broker.append(kT0, 10);
+  fixture.broker.silent = true;
+  for (std::int64_t offset = 1; offset <= 10; ++offset) {
+    ASSERT_FALSE(fixture.backend->seek(kT0, {offset, {}, ""}));
+    (void)fixture.poll();
+  }
+  fixture.broker.silent = false;
+  fixture.run();
+  EXPECT_EQ(fixture.broker.commits.size(), 1U);
+  (void)fixture.poll();
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 10);
+}
+
 TEST(CommitOrder, CommittedOffsetLookupWaitsForEarlierCommits) {
   ConsumerFixture fixture(byHand());
   fixture.broker.silent = true;

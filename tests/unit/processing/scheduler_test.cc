@@ -30,7 +30,7 @@ class Scheduling : public testing::Test {
   /// Returns the offset of the first partition.
   std::int64_t commit() {
     const Commit commit = scheduler_->startCommit(positions_);
-    scheduler_->onCommitted(commit.progress);
+    scheduler_->onCommitted(commit.progress, commit.offsets);
     if (commit.offsets.contains(first)) committed_ = commit.offsets.at(first).offset;
     return committed_;
   }
@@ -115,6 +115,13 @@ TEST_F(Scheduling, ReadingStopsAtAFixedDistanceFromTheCommittedOffset) {
   EXPECT_EQ(scheduler.takeResumed(), TopicPartitions{first});
 }
 
+TEST_F(Scheduling, OnlyTheRefusedPartOfACommitIsRepeated) {
+  Scheduler& scheduler = make({});
+  const OffsetMap positions{{first, {.offset = 1}}, {second, {.offset = 2}}};
+  scheduler.onCommitted(scheduler.startCommit(positions).progress, {{first, {.offset = 1}}});
+  EXPECT_EQ(scheduler.startCommit(positions).offsets, (OffsetMap{{second, {.offset = 2}}}));
+}
+
 TEST_F(Scheduling, AHotKeyFillsOnlyItsPartitionsShare) {
   Scheduler& scheduler = make({.maxBufferedBytes = 900});
   add(first, 0, "aaaa");
@@ -167,7 +174,7 @@ TEST_F(Scheduling, AResetIsCommittedOnlyAfterTheRecordsBeforeIt) {
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets.at(first).offset, 2);
   runAll();
   EXPECT_TRUE(scheduler.isAnySafe(reset));
-  scheduler.onCommitted(scheduler.startCommit(reset, reset).progress);
+  scheduler.onCommitted(scheduler.startCommit(reset, reset).progress, reset);
   EXPECT_TRUE(scheduler.startCommit(reset).offsets.empty());
   EXPECT_EQ(scheduler.startCommit(reset, reset).offsets, reset) << "a second reset may be in a new topic";
 }
@@ -179,11 +186,25 @@ TEST_F(Scheduling, FetchedBatchesStopFurtherFetchesAndOnlyAStuckPartitionLosesTh
   EXPECT_GT(scheduler.grantFetch({{first, 383}}, 1, now).partitionBytes, 0);
   const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
   EXPECT_EQ(grant(0s).partitionBytes, 0);
-  EXPECT_FALSE(grant(5s).discard) << "a record is ready";
+  EXPECT_FALSE(grant(999ms).discard);
   scheduler.succeed(scheduler.start());
   static_cast<void>(scheduler.start());
   EXPECT_FALSE(grant(6s).discard) << "a record has finished";
   EXPECT_EQ(grant(7s).discard, first);
+}
+
+TEST_F(Scheduling, AStuckPartitionMakesRoomEvenIfItKeepsTheWorkersBusy) {
+  Scheduler& scheduler = make({.concurrency = 1, .maxBufferedBytes = 900});
+  add(first, 0, "abcd");
+  ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
+  const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
+  EXPECT_FALSE(grant(0s).discard);
+  EXPECT_EQ(scheduler.fail(scheduler.start(), failure, now), FailureAction::Retry);
+  static_cast<void>(scheduler.start());
+  EXPECT_EQ(grant(1s).discard, first);
+  add(second, 0, "efgh");
+  ASSERT_TRUE(scheduler.pauseIfFull(second, 100));
+  EXPECT_FALSE(grant(2s).discard) << "no partition could use the room";
 }
 
 TEST_F(Scheduling, APartitionThatOnlyCrawlsMakesRoomForTheOthers) {

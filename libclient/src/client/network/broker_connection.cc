@@ -649,7 +649,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
     const TimePoint now = owner_.loop().now();
     if (state_.isReady()) attempts_ = 0;
     if (outcome.throttleMs > 0) throttledUntil_ = std::max(throttledUntil_, now + Millis(outcome.throttleMs));
-    if (request.call->options().mayBeHeld) inFlight_.restartTimeouts(now);
+    inFlight_.restartTimeouts(now);  // they have waited for this request, on the link and in the broker
     if (outcome.throttleMs > 0) inFlight_.extendTimeouts(Millis(outcome.throttleMs));
     if (outcome.broken && socket_)
       socket_->close(outcome.broken);
@@ -844,7 +844,7 @@ void BrokerConnection::checkForStall() {
     checksForStalls_ = oldest != nullptr;
     if (oldest == nullptr) return;
     api = oldest->call->key();
-    // A Fetch has fetch.max.wait.ms on top of the usual timeout. A throttle or a held request postpones the timeout.
+    // A Fetch has fetch.max.wait.ms on top of the usual timeout. A throttle or a response postpones the timeout.
     const Duration timeout = oldest->call->options().timeout;
     const Duration usual = api == protocol::ApiKey::Fetch ? owner_.settings().requestTimeout : timeout;
     dueAt = std::max(oldest->sentAt, oldest->stalledAt - std::min(timeout, usual));

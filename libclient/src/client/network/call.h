@@ -22,10 +22,11 @@
 namespace klamm::client {
 
 struct CallOptions {
-  /// Maximum time from the start of the write to the response (request.timeout.ms). After that the connection counts as
-  /// stalled and is closed, which fails its other calls too. Never shorten it to fit a caller's time limit: set
-  /// `deadline` instead. Connecting and logging in have their own limits. But a call that has waited this long for them
-  /// fails unsent, as in Java, so that its caller can choose a broker again. The connection attempt continues.
+  /// Maximum time from the start of the write, or from the connection's last response if that is later, to the response
+  /// (request.timeout.ms). After that the connection counts as stalled and is closed, which fails its other calls too.
+  /// Never shorten it to fit a caller's time limit: set `deadline` instead. Connecting and logging in have their own
+  /// limits. But a call that has waited this long for them fails unsent, as in Java, so that its caller can choose a
+  /// broker again. The connection attempt continues.
   Duration timeout = std::chrono::seconds(30);
   /// When the caller stops waiting. Only this call fails then. If it is still queued, it is never sent. Otherwise the
   /// connection stays open and discards the response.
@@ -35,9 +36,6 @@ struct CallOptions {
   std::int16_t maxVersion = std::numeric_limits<std::int16_t>::max();
   /// False for Produce with acks=0. The call then completes with a default response once the kernel has all of it.
   bool expectsResponse = true;
-  /// True if the broker may hold the request for most of `timeout`. The requests that follow it on the connection have
-  /// to wait meanwhile, so their timeouts restart when its response arrives.
-  bool mayBeHeld = false;
 };
 
 using ClientId = std::optional<std::string>;

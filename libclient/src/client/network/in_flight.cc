@@ -13,10 +13,7 @@ namespace {
 class AbandonedCall final : public Call {
  public:
   explicit AbandonedCall(const Call& call)
-      : Call(call.key(), {},
-             {.timeout = call.options().timeout,
-              .expectsResponse = call.options().expectsResponse,
-              .mayBeHeld = call.options().mayBeHeld}) {}
+      : Call(call.key(), {}, {.timeout = call.options().timeout, .expectsResponse = call.options().expectsResponse}) {}
   [[nodiscard]] Result<BufferChain> encode(std::int16_t, std::int32_t, const ClientId&) override {
     return klamm::fail(ErrorCode::Cancelled);
   }

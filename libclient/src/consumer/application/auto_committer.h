@@ -19,17 +19,24 @@ class AutoCommitter {
   void stop() noexcept { nextAt_ = kNever; }
   [[nodiscard]] bool isStarted() const noexcept { return nextAt_ != kNever; }
 
-  /// Returns false if commitIfDue() would do nothing.
+  /// Returns true if poll() should call commitIfDue().
   [[nodiscard]] bool mayCommit(const ConsumerShared& shared, TimePoint now) const KLAMM_REQUIRES(shared.mutex) {
-    return shared.autoCommitFailed || now >= nextAt_;
+    return (shared.autoCommitFailed || now >= nextAt_) && !awaitsLastCommit();
   }
   /// Returns when commitIfDue() has work even if no position changes.
   [[nodiscard]] TimePoint dueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex) {
+    if (awaitsLastCommit()) return kNever;
     return shared.autoCommitFailed ? kNow : std::max(nextAt_, repeatAt_);
   }
   void commitIfDue(TimePoint now);
 
  private:
+  /// As in Java, slow commits must not pile up ahead of the heartbeats and the last commit. Its classic consumer has no
+  /// such limit.
+  [[nodiscard]] bool awaitsLastCommit() const noexcept {
+    return settings_.group.protocol == GroupProtocol::Consumer && commits_.isAutomaticUnderWay();
+  }
+
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
   CommitSender& commits_;

@@ -49,7 +49,7 @@ void CommitSender::observe(OffsetCommits::Commit& commit) {
   };
 }
 
-void CommitSender::start(OffsetCommits::Commit commit) {
+std::weak_ptr<void> CommitSender::start(OffsetCommits::Commit commit) {
   if (observer_) observe(commit);
   {
     const MutexLock lock(shared_.mutex);
@@ -62,9 +62,10 @@ void CommitSender::start(OffsetCommits::Commit commit) {
         commit.topicIds.emplace_hint(commit.topicIds.end(), partition, state->readFrom);
     }
   }
-  commit.done = [done = std::move(commit.done),
-                 underWay = std::make_shared<CommitInFlight>(shared_)](const Error& error) { done(error); };
+  const auto underWay = std::make_shared<CommitInFlight>(shared_);
+  commit.done = [done = std::move(commit.done), underWay](const Error& error) { done(error); };
   link_.call([commit = std::move(commit)](ConsumerDriver& driver) mutable { driver.commit(std::move(commit)); });
+  return underWay;
 }
 
 std::shared_ptr<AwaitedResult<void>> CommitSender::startAwaited(OffsetCommits::Commit commit) {
@@ -78,13 +79,13 @@ std::shared_ptr<AwaitedResult<void>> CommitSender::startAwaited(OffsetCommits::C
 }
 
 void CommitSender::startAutomatic(OffsetMap offsets, TimePoint now) {
-  start({.offsets = std::move(offsets),
-         .deadline = now + settings_.group.requestTimeout,
-         .done = [shared = &shared_, log = link_.log()](const Error& error) {
-           if (shouldWarn(error)) log.warn("the automatic commit failed: {}", error.message());
-           const MutexLock lock(shared->mutex);
-           if (error.retriable()) shared->autoCommitFailed = true;
-         }});
+  automatic_ = start({.offsets = std::move(offsets),
+                      .deadline = now + settings_.group.requestTimeout,
+                      .done = [shared = &shared_, log = link_.log()](const Error& error) {
+                        if (shouldWarn(error)) log.warn("the automatic commit failed: {}", error.message());
+                        const MutexLock lock(shared->mutex);
+                        if (error.retriable()) shared->autoCommitFailed = true;
+                      }});
 }
 
 Error CommitSender::awaitAll(TimePoint deadline) {

@@ -17,11 +17,14 @@ class CommitSender {
       : settings_(settings), shared_(shared), link_(link), membership_(membership) {}
 
   void setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept { observer_ = std::move(observer); }
-  void start(OffsetCommits::Commit commit);
+  /// Returns a pointer that expires when the commit has ended.
+  std::weak_ptr<void> start(OffsetCommits::Commit commit);
   /// Starts a commit that is retried until its deadline.
   [[nodiscard]] std::shared_ptr<AwaitedResult<void>> startAwaited(OffsetCommits::Commit commit);
   /// Starts a commit whose failure is only logged.
   void startAutomatic(OffsetMap offsets, TimePoint now);
+  /// Returns true until the last such commit has ended. Its end notifies the application's thread. Needs no lock.
+  [[nodiscard]] bool isAutomaticUnderWay() const noexcept { return !automatic_.expired(); }
   /// Waits until no commit is under way. wakeup() interrupts it.
   [[nodiscard]] Error awaitAll(TimePoint deadline);
   /// Runs the callbacks of the commits that have finished.
@@ -40,6 +43,7 @@ class CommitSender {
   DriverLink& link_;
   const AppliedMembership& membership_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
+  std::weak_ptr<void> automatic_;
 };
 
 }  // namespace klamm::consumer

@@ -461,7 +461,7 @@ Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uin
 Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options) {
   if (Error error = link_.takeWakeup()) return error;
   if (work.runsEvents) {
-    if (Error error = runEvents(work.now)) return error;
+    if (Error error = runEvents(work.now, /*listenerMayContinue=*/options.maxRecords == 0)) return error;
     if (options.maxRecords > 0) detail::cancellationPoint();  // a listener may have taken long
     work = remainingWork(work.now);
   }
@@ -469,7 +469,7 @@ Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const
   return work.readsRecords ? collector_.collect(out, options) : Error();
 }
 
-Error NetworkConsumer::runEvents(TimePoint now) {
+Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
   const detail::CancellationGuard noCancel;
   const auto takeError = [this] {
     const MutexLock lock(shared_->mutex);
@@ -477,11 +477,12 @@ Error NetworkConsumer::runEvents(TimePoint now) {
   };
   commits_.runCallbacks();
   reconciler_.takeJoinRequest();
+  const std::uint64_t reported = reconciler_.reportedAssignments();
   while (!closing_.endsPoll()) {
-    if (!reconciler_.advance(now)) break;
+    if (!reconciler_.advance(now, listenerMayContinue)) break;
   }
   if (Error error = takeError(); error || closing_.endsPoll()) return error;
-  if (reconciler_.holdsRecords()) {
+  if (reconciler_.holdsRecords() || (listenerMayContinue && reconciler_.reportedAssignments() != reported)) {
     if (link_.isRunDue()) link_.postRun();
     return {};
   }
@@ -565,6 +566,11 @@ Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout time
 }
 
 Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
+  return commitAsync(std::move(offsets), /*stored=*/nullptr, std::move(callback));
+}
+
+Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored,
+                                   CommitCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   // Callbacks that commit again must not nest.
@@ -582,7 +588,10 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallb
   if (offsets->empty())
     done(Error());
   else
-    commits_.start({.offsets = std::move(*offsets), .deadline = deadlineOf(std::nullopt), .done = std::move(done)});
+    commits_.start({.offsets = std::move(*offsets),
+                    .deadline = deadlineOf(std::nullopt),
+                    .stored = std::move(stored),
+                    .done = std::move(done)});
   return {};
 }
 

@@ -101,6 +101,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   // For the parallel consumer, which calls them on its polling thread.
   /// Returns the positions that are known.
   [[nodiscard]] OffsetMap positions() const;
+  /// Like commitAsync(). Before the callback runs, `stored` gets the offsets that were stored in spite of any error.
+  Error commitAsync(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored, CommitCallback callback);
   /// Holds partitions after a reset as holdForTransactions() does, but keeps reading while the member rejoins.
   void holdResets();
   [[nodiscard]] OffsetMap heldResets() const;
@@ -143,7 +145,9 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Makes a pass after each change, until a position advances or the poll has to end.
   [[nodiscard]] Error awaitProgress(TimePoint now, TimePoint deadline, std::uint64_t changes,
                                     detail::FetchedRecords& out, const detail::PollOptions& options);
-  [[nodiscard]] Error runEvents(TimePoint now);
+  /// A binding's listener may continue after it returns, or fail without an exception. If `listenerMayContinue`, the
+  /// work that depends on the listener is therefore left for the next call.
+  [[nodiscard]] Error runEvents(TimePoint now, bool listenerMayContinue);
   /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
   /// `timeout`, and fails with RequestTimedOut if that is too short. The next call then continues the wait.
   [[nodiscard]] Error checkPollInterval(TimePoint now, Millis& timeout);

@@ -27,13 +27,13 @@ void Reconciler::takeJoinRequest() {
   if (std::exchange(shared_.memberAwaitsPoll, false)) requestJoin(JoinReason::Rejoin);
 }
 
-bool Reconciler::advance(TimePoint now) {
+bool Reconciler::advance(TimePoint now, bool listenerMayContinue) {
   if (isInApplication_) return false;
   takeEvent();
   if (step_ == Step::Lead)
     runAssignor();
   else if (!isIdle())
-    return reconcile(now);
+    return reconcile(now, listenerMayContinue);
   else if (dueJoin_ != JoinReason::None)
     startJoin();
   else
@@ -57,7 +57,7 @@ void Reconciler::endEvent() noexcept {
   current_ = {};
 }
 
-bool Reconciler::reconcile(TimePoint now) {
+bool Reconciler::reconcile(TimePoint now, bool listenerMayContinue) {
   const auto isAt = [this](Step step) { return step_ == step && !link_.isStopped(); };
   const auto waits = [&] {
     const MutexLock lock(shared_.mutex);
@@ -68,12 +68,14 @@ bool Reconciler::reconcile(TimePoint now) {
     if (waits()) return false;
     kStates.move(step_, Step::Revoke);
   }
+  const bool reportsLoss = isAt(Step::Revoke) && current_.event.kind == GroupEvent::Kind::Lose;
   if (isAt(Step::Revoke)) revoke();
   if (isAt(Step::Release)) {
     if (waits()) return false;
     releaseRevoked();
   }
   if (isAt(Step::Assign)) applyAssignment();
+  if (isAt(Step::Acknowledge) && reportsLoss && listenerMayContinue && !current_.thrown) return false;
   if (!isIdle()) acknowledge();
   return true;
 }
@@ -163,8 +165,10 @@ void Reconciler::applyAssignment() {
   autoCommit_.start(link_.now());
   if (assignment->assignor)
     callApplication([&] { assignment->assignor->onAssignment(assignment->assigned, assignment->member); });
-  if (const auto listener = listener_)  // copied, because it may unsubscribe
+  if (const auto listener = listener_) {  // copied, because it may unsubscribe
+    ++reportedAssignments_;
     callApplication([&] { listener->onPartitionsAssigned(added); });
+  }
 }
 
 void Reconciler::acknowledge() {

@@ -68,7 +68,11 @@ class Reconciler {
   [[nodiscard]] TimePoint dueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
   /// Applies one event or starts one join. Returns false if there is neither, or if the event has to wait.
   /// Throws the first exception of a listener or assignor, once the event is done.
-  [[nodiscard]] bool advance(TimePoint now);
+  /// If `listenerMayContinue` after it returns, only the next call acknowledges a loss. The member would otherwise
+  /// rejoin, and the listener could commit the lost partitions with the new epoch.
+  [[nodiscard]] bool advance(TimePoint now, bool listenerMayContinue);
+  /// Counts the calls of onPartitionsAssigned().
+  [[nodiscard]] std::uint64_t reportedAssignments() const noexcept { return reportedAssignments_; }
   [[nodiscard]] bool isIdle() const noexcept { return step_ == Step::Idle; }
   /// Returns true if all partitions are being revoked, or may be by a join that the driver has not seen yet. In any
   /// other rebalance, the partitions that stay keep delivering.
@@ -97,8 +101,8 @@ class Reconciler {
 
   void takeEvent();
   void endEvent() noexcept;
-  /// Returns false if the event has to wait for its commit or a RevocationToken.
-  [[nodiscard]] bool reconcile(TimePoint now);
+  /// Returns false if the event has to wait for its commit, a RevocationToken or the listener.
+  [[nodiscard]] bool reconcile(TimePoint now, bool listenerMayContinue);
   /// Returns when the current step stops waiting, or kNow if it has nothing to wait for.
   [[nodiscard]] TimePoint stepDueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
   void stopRevoked(TimePoint now);
@@ -123,6 +127,7 @@ class Reconciler {
   AppliedMembership& membership_;
 
   std::shared_ptr<RebalanceListener> listener_;
+  std::uint64_t reportedAssignments_ = 0;
   Step step_ = Step::Idle;
   CurrentEvent current_;
   bool isInApplication_ = false;  ///< a listener or assignor is running, so a nested poll() must not start another

@@ -472,7 +472,6 @@ void ConsumerDriver::runFetcher(TimePoint now) {
 void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   client::CallOptions options;
   options.timeout = settings_.group.requestTimeout + settings_.fetch.maxWait;
-  options.mayBeHeld = true;  // the timeout of a Fetch that is sent ahead restarts when this response is complete
   if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
   const bool isCatchUp = &fetcher == &catchUpFetcher_;
   FetchCall::StartCallback onStart;
@@ -627,7 +626,6 @@ void ConsumerDriver::sendGroupRequest(Request request, PendingResponse::Ticket t
       std::is_same_v<Request, protocol::JoinGroupRequest> || std::is_same_v<Request, protocol::SyncGroupRequest>;
   if constexpr (std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
     options.minVersion = kFirstStableHeartbeat;
-  options.mayBeHeld = isJoinOrSync;
   if (isJoinOrSync) ++pendingJoinsAndSyncs_;
   const BootTime sentAt = context_.clock.bootTime();
   measureGroupRequest<Request>(shared_, context_.clock.now());

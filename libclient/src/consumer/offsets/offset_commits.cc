@@ -100,6 +100,18 @@ std::string nameOf(const OffsetCommits::Commit& commit, const std::string& name,
   return found == commit.topicIds.end() ? name : found->first.topic;
 }
 
+OffsetMap storedOffsets(const OffsetCommits::Commit& commit, const protocol::OffsetCommitResponse& response) {
+  OffsetMap stored;
+  for (const auto& topic : response.topics) {
+    const std::string name = nameOf(commit, topic.name, topic.topicId);
+    for (const auto& partition : topic.partitions) {
+      const auto found = commit.offsets.find({name, partition.partitionIndex});
+      if (partition.errorCode == ErrorCode::None && found != commit.offsets.end()) stored.insert(*found);
+    }
+  }
+  return stored;
+}
+
 bool isUnknownTopic(ErrorCode code) {
   return code == ErrorCode::UnknownTopicOrPartition || code == ErrorCode::UnknownTopicId;
 }
@@ -359,6 +371,7 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   if (blockingCommit_ == commit) blockingCommit_.reset();
   const Error error = response ? commitError(*commit, *response) : response.error();
   if (response) lastError_ = error;
+  if (response && commit->stored) *commit->stored = storedOffsets(*commit, *response);
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
   if (!error) commitLog_.succeed(client::StallLog::Subject(group_), clock_.now());
   if (client::isRetriableFailure(reaction))

@@ -76,6 +76,8 @@ class OffsetCommits {
     TimePoint awaitsCheckUntil = {};
     /// Set when the caller stops waiting. The commit is then neither sent nor retried.
     std::shared_ptr<std::atomic<bool>> abandoned = std::make_shared<std::atomic<bool>>(false);
+    /// If set, gets the offsets that the coordinator has stored, before `done` runs. A commit can fail in part.
+    std::shared_ptr<OffsetMap> stored = {};
     std::function<void(const Error&)> done = {};
     Retry retry = {};
   };

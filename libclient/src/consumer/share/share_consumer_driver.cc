@@ -293,7 +293,7 @@ void ShareConsumerDriver::runSessions(TimePoint now) {
 
 void ShareConsumerDriver::send(client::NodeId node, protocol::ShareFetchRequest request) {
   using Request = protocol::ShareFetchRequest;
-  client::CallOptions options{.timeout = settings_.requestTimeout + Millis(request.maxWaitMs), .mayBeHeld = true};
+  client::CallOptions options{.timeout = settings_.requestTimeout + Millis(request.maxWaitMs)};
   if (settings_.acquireMode == AcquireMode::RecordLimit) options.minVersion = kRecordLimitVersion;
   auto build = [request = std::move(request), undivided = settings_.maxPollRecords](std::int16_t version) {
     Request built = request;

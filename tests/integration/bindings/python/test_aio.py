@@ -207,6 +207,49 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending):
     assert committed() == (4 if ending == "rebalance" else 3)
 
 
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize("listener", ["waits", "raises"])
+async def test_no_position_is_chosen_before_the_listener_has_succeeded(member, protocol, listener):
+    def on_partitions_assigned(partitions):
+        if partitions and listener == "raises":
+            raise ConnectionError
+        return may_end.wait() if partitions else None
+
+    may_end = asyncio.Event()
+    async with aio.Consumer(member | {"auto.offset.reset": "latest", "group.protocol": protocol}) as consumer:
+        consumer.subscribe(["t"], on_partitions_assigned=on_partitions_assigned)
+        with contextlib.suppress(ConnectionError):
+            while not consumer.assignment():
+                await consumer.poll(0.05)
+        for _ in range(3):  # a reset needs these round trips
+            await consumer.committed([("t", 0)])
+            await consumer.end_offsets([("t", 0)])
+        may_end.set()
+        assert consumer.positions() == {}
+        while not consumer.positions():
+            await consumer.poll(0.05)
+
+
+@pytest.mark.kafka(
+    config={"group.consumer.heartbeat.interval.ms": 100, "group.consumer.min.heartbeat.interval.ms": 100}
+)
+async def test_a_coroutine_cannot_commit_lost_partitions(kafka, member):
+    async def on_partitions_lost(partitions):
+        async with aio.Consumer(member, ["other"]) as other:  # an empty group accepts any commit
+            await other.poll()
+            await consumer.commit({partitions[0]: 3})
+
+    kafka.produce("other", [b""])
+    member |= {"group.protocol": "consumer", "enable.auto.commit": False}
+    async with aio.Consumer(member) as consumer:
+        consumer.subscribe(["t"], on_partitions_lost=on_partitions_lost)
+        await consumer.poll()
+        kafka.expire_members("g")
+        with pytest.raises(errors.CommitFailedError):
+            await consumer.poll()
+        assert (await consumer.poll())[0].offset == 0
+
+
 async def test_the_exactly_once_loop_survives_cancellation(kafka, member):
     async def transform(record):
         await producer.send("out", record.value)

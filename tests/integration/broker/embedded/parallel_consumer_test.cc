@@ -201,6 +201,46 @@ TEST_F(ParallelRun, NoHandlerStartsWhileTheSessionMayHaveExpired) {
   });
 }
 
+TEST_F(ParallelRun, NoHandlerStartsWhileARebalanceMayHaveTimedOut) {
+  send("second");
+  Parallel consumer(config.set("heartbeat.interval.ms", 50).set("max.poll.interval.ms", 2000));
+  std::atomic<bool> isHealed = false;
+  std::jthread healer;
+  consumer.run({"jobs"}, [&](const auto& record) {
+    if (record.value == "second") {
+      EXPECT_TRUE(isHealed);
+      consumer.stop();
+    }
+    if (healer.joinable()) return;
+    cluster.holdRequests("Heartbeat");
+    cluster.awaitHeld("Heartbeat");
+    std::this_thread::sleep_for(2s);
+    healer = std::jthread([&] {
+      std::this_thread::sleep_for(200ms);
+      isHealed = true;
+      cluster.heal();
+    });
+  });
+}
+
+TEST_F(ParallelRun, ARefusedOffsetDoesNotStopTheOtherPartitions) {
+  cluster.createTopic("gone");
+  cluster.produce("gone", {"last"});
+  config.set("client.id", "parallel").set("auto.offset.reset", "earliest").set("allow.auto.create.topics", false);
+  Parallel consumer(config, {.maxUncommittedRecords = 4});
+  const auto handler = [&](const auto& record) {
+    if (record.topic != "gone") return;
+    // Without new metadata, no rebalance takes the partition away.
+    cluster.holdRequests("Metadata", {.count = 1000, .clientId = "parallel"});
+    admin.deleteTopics({"gone"}).all.get();
+    cluster.produce("jobs", broker::Values(40, "more"));
+  };
+  const std::jthread runner([&](std::stop_token stop) { consumer.run({"jobs", "gone"}, handler, stop); });
+  EXPECT_EQ(cluster.awaitCommitted("g", "jobs", 0, 41), 41);
+  cluster.createTopic("gone");  // or the last commit would wait for it
+  cluster.heal();
+}
+
 TEST_F(ParallelRun, ABacklogOfLargeBatchesIsFetchedOnce) {
   constexpr int kPartitions = 12, kRecords = 100, kSize = 1000;
   cluster.createTopic("backlog", {.partitions = kPartitions});
