@@ -17,6 +17,8 @@ namespace {
 namespace key = klamm::config;
 constexpr ClientKind kProducer = ClientKind::Producer;
 constexpr std::size_t kMaxInFlightWithIdempotence = 5;
+/// Requests queue on a connection that cannot write, and would fail if they filled its queue.
+constexpr std::int32_t kMaxInFlight = 1000;
 
 /// A setting that conflicts with idempotence.
 struct Conflict {
@@ -159,11 +161,12 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
   settings.maxBlock = config.get(key::maxBlockMs, kProducer);
   settings.deliveryTimeout = config.get(key::deliveryTimeoutMs, kProducer);
   settings.requestTimeout = config.get(key::requestTimeoutMs, kProducer);
-  settings.retryBackoff = config.get(key::retryBackoffMs, kProducer);
   settings.retryBackoffMax = config.get(key::retryBackoffMaxMs, kProducer);
+  settings.retryBackoff = std::min<Duration>(config.get(key::retryBackoffMs, kProducer), settings.retryBackoffMax);
   settings.retries = config.get(key::retries, kProducer);
   settings.maxRequestSize = static_cast<std::size_t>(config.get(key::maxRequestSize, kProducer));
-  settings.maxInFlight = static_cast<std::size_t>(config.get(key::maxInFlightRequestsPerConnection, kProducer));
+  settings.maxInFlight =
+      static_cast<std::size_t>(std::min(config.get(key::maxInFlightRequestsPerConnection, kProducer), kMaxInFlight));
   settings.acks = config.get(key::acks, kProducer);
   settings.compression = compressionOf(config);
   settings.metricsWindow = client::metricsWindow(config, kProducer);

@@ -72,6 +72,31 @@ TEST_F(ProducerOnALoop, WhenWritableSendsLingeringBatchesAndWaitsForTheirMemory)
   EXPECT_EQ(writable.get(), ErrorCode::None);
 }
 
+TEST_F(ProducerOnALoop, SmallRecordsCannotTakeTheMemoryThatALargeOneHasWaitedFor) {
+  startFull();
+  const ProducerRecord<std::string, std::string> large{.topic = "t", .value = std::string(40'000, 'x')};
+  ASSERT_EQ(producer->trySend(large, nullptr).code(), ErrorCode::WouldBlock);
+  producer->whenWritable([&, done = fulfilling(writable)](const Error&) {
+    Error refused;
+    while (!refused) refused = producer->trySend(record, nullptr);
+    done(producer->trySend(large, nullptr));
+  });
+  client->network().respondToHeld();
+  EXPECT_EQ(writable.get(), ErrorCode::None);
+}
+
+TEST_F(ProducerOnALoop, ASendThatIsNeverRepeatedGivesUpItsMemory) {
+  startFull();
+  ASSERT_EQ(producer->trySend({.topic = "t", .value = std::string(65'000, 'x')}, nullptr).code(),
+            ErrorCode::WouldBlock);
+  producer->whenWritable(fulfilling(writable));
+  client->network().respondToHeld();
+  ASSERT_EQ(writable.get(), ErrorCode::None);
+  producer->send(record, recordingCallback(sent));
+  producer->flush();
+  EXPECT_EQ(codes, std::vector(sent + 1, ErrorCode::None));
+}
+
 TEST_F(ProducerOnALoop, EveryFlushAndCloseWaitsForQueuedRecordsWhichKeepTheirOrder) {
   const std::function<void()> waits[] = {[&] { flushed.get(); }, [&] { producer->flush(); }, [&] { producer->close(); },
                                          [&] {

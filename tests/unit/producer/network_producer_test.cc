@@ -395,6 +395,11 @@ TEST(ProducerSettings, RefusesWhatKafkaRefuses) {
               HasSubstr("transaction.timeout.ms"));
 }
 
+TEST(ProducerSettings, NoMoreRequestsAreInFlightThanAConnectionCanQueue) {
+  const Config unlimited{{"max.in.flight.requests.per.connection", "1000000"}, {"enable.idempotence", "false"}};
+  EXPECT_EQ(producerSettings(unlimited, Log())->maxInFlight, 1000U);
+}
+
 TEST(ProducerSettings, DeliveryTimeoutMustCoverLingerAndRequestTimeout) {
   EXPECT_THAT(refusal({{"delivery.timeout.ms", "1000"}}), HasSubstr("delivery.timeout.ms"));
   const auto raised = producerSettings({{"request.timeout.ms", "200000"}}, Log());

@@ -503,6 +503,22 @@ TEST_F(Sender, AnOffsetThatWouldOverflowIsReportedAsUnknown) {
   EXPECT_TRUE(results[1].ends_with("@-1")) << results[1];
 }
 
+TEST_F(Sender, ARecordWithoutATimestampGetsTheTimeOfItsSend) {
+  startPlain();
+  const std::int64_t now = clock.wallMillis();
+  std::vector<std::int64_t> timestamps;
+  for (const auto timestamp : {std::optional(now + 60'000), std::optional<std::int64_t>()}) {
+    SendCallback callback = [&](const RecordMetadata& sent, const Error&) { timestamps.push_back(sent.timestamp); };
+    TimePoint deadline = clock.now();
+    ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t", .timestamp = timestamp},
+                                    callback, deadline));
+  }
+  sender->drive();
+  advance(5ms);
+  respondWithSuccess(takeProduceRequest());
+  EXPECT_EQ(timestamps, (std::vector{now + 60'000, now}));
+}
+
 TEST_F(Sender, ASplitKeepsEveryFieldOfEveryRecord) {
   startPlain();
   const Header headers[] = {{"trace", asBytes("17")}, {"null", std::nullopt}, {"empty", asBytes("")}};

@@ -56,6 +56,7 @@ MemoryPool::Reservation::~Reservation() {
     pool_.withdraw(waiter_);
     return;
   }
+  std::erase(pool_.offers_, &waiter_);
   pool_.available_ += waiter_.bytes;
   pool_.grantInOrder();
 }
@@ -64,6 +65,18 @@ bool MemoryPool::Reservation::isGranted() {
   const MutexLock lock(pool_.mutex_);
   pool_.grantInOrder();
   return waiter_.granted;
+}
+
+void MemoryPool::Reservation::offer(std::size_t minBytes) {
+  const MutexLock lock(pool_.mutex_);
+  KLAMM_CHECK(waiter_.granted);
+  waiter_.minBytes = static_cast<std::int64_t>(minBytes);
+  pool_.offers_.push_back(&waiter_);
+}
+
+bool MemoryPool::Reservation::isOffered() const {
+  const MutexLock lock(pool_.mutex_);
+  return std::ranges::find(pool_.offers_, &waiter_) != pool_.offers_.end();
 }
 
 Result<record::BatchMemory> MemoryPool::take(std::size_t bytes, TimePoint deadline) {
@@ -93,6 +106,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   }
   Waiter self{static_cast<std::int64_t>(bytes)};
   if (closed_) return fail(ErrorCode::Closed, "the producer was closed");
+  if (takeOffer(self.bytes)) return {};
   if (waiters_.empty() && available_ >= self.bytes) {
     available_ -= self.bytes;
     return {};
@@ -111,6 +125,19 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   withdraw(self);
   if (!mayWait_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
   return fail(noMemoryFor(bytes));
+}
+
+bool MemoryPool::takeOffer(std::int64_t bytes) {
+  const std::int64_t free = std::max<std::int64_t>(available_, 0);
+  const auto suits = [bytes, free](const Waiter* offer) {
+    return offer->minBytes <= bytes && bytes <= offer->bytes + free;
+  };
+  const auto offer = std::ranges::find_if(offers_, suits);
+  if (offer == offers_.end()) return false;
+  available_ += (*offer)->bytes - bytes;
+  (*offer)->bytes = 0;
+  offers_.erase(offer);
+  return true;
 }
 
 void MemoryPool::withdraw(const Waiter& waiter) {
@@ -200,11 +227,6 @@ Duration MemoryPool::waitTime() const {
   Duration total = waitTime_;
   for (const Waiter* waiter : waiters_) total += now - waiter->since;
   return total;
-}
-
-void MemoryPool::addWaitTime(Duration time) {
-  const MutexLock lock(mutex_);
-  waitTime_ += time;
 }
 
 std::optional<TimePoint> MemoryPool::waitingSince() const {

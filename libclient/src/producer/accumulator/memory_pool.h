@@ -30,8 +30,9 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   struct Waiter {
     std::int64_t bytes;
     bool granted = false;
-    CondVar* wake = nullptr;  ///< null for a Reservation
-    TimePoint since = {};     ///< when it joined the line
+    CondVar* wake = nullptr;    ///< null for a Reservation
+    TimePoint since = {};       ///< when it joined the line
+    std::int64_t minBytes = 0;  ///< see Reservation::offer()
   };
 
  public:
@@ -48,6 +49,11 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
     Reservation& operator=(const Reservation&) = delete;
 
     [[nodiscard]] bool isGranted();
+    /// Leaves the granted bytes to the next take() of at least `minBytes` that they suffice for. That call skips the
+    /// line. Do not call bytes() afterwards.
+    void offer(std::size_t minBytes);
+    /// Returns true from offer() until a take() has used the bytes.
+    [[nodiscard]] bool isOffered() const;
     [[nodiscard]] std::size_t bytes() const noexcept { return static_cast<std::size_t>(waiter_.bytes); }
 
    private:
@@ -76,8 +82,6 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   [[nodiscard]] std::size_t waiting() const KLAMM_EXCLUDES(mutex_);
   /// Returns the total time of all waits for memory, including those that have not ended.
   [[nodiscard]] Duration waitTime() const KLAMM_EXCLUDES(mutex_);
-  /// Counts a wait that took no place in the line.
-  void addWaitTime(Duration time) KLAMM_EXCLUDES(mutex_);
   /// Returns when the longest wait began, if there is one.
   [[nodiscard]] std::optional<TimePoint> waitingSince() const KLAMM_EXCLUDES(mutex_);
 
@@ -89,6 +93,8 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   };
   /// Counts `bytes` as used, waiting until `deadline` if necessary.
   [[nodiscard]] Status reserve(std::size_t bytes, TimePoint deadline) KLAMM_REQUIRES(mutex_);
+  /// Counts `bytes` as used in exchange for an offered reservation. Returns false if none suits.
+  [[nodiscard]] bool takeOffer(std::int64_t bytes) KLAMM_REQUIRES(mutex_);
   /// Returns a free chunk for `bytes` that are already counted. If there is none, the chunk has no memory yet.
   [[nodiscard]] Chunk reuse(std::size_t bytes) noexcept KLAMM_REQUIRES(mutex_);
   [[nodiscard]] record::BatchMemory lend(Chunk chunk) KLAMM_EXCLUDES(mutex_);
@@ -108,6 +114,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
   Duration waitTime_ KLAMM_GUARDED_BY(mutex_) = {};  ///< of the waits that have ended
   std::deque<Waiter*> waiters_ KLAMM_GUARDED_BY(mutex_);
+  std::vector<Waiter*> offers_ KLAMM_GUARDED_BY(mutex_);
   std::array<std::vector<Chunk>, 65> chunks_ KLAMM_GUARDED_BY(mutex_);  ///< by the bit width of their capacity
   std::size_t unused_ KLAMM_GUARDED_BY(mutex_) = 0;                     ///< total size of the free chunks
 };

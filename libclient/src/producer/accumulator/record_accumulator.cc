@@ -67,7 +67,7 @@ BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table,
 [[gnu::flatten]] RecordAccumulator::AppendResult RecordAccumulator::appendToOpen(Topic& topic, std::int32_t partition,
                                                                                  const detail::BytesRecord& record,
                                                                                  SendCallback& callback) {
-  const TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
+  const TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.wallMillis(), upperSize(record)};
   if (record::BatchHeader::kSize + size.record > settings_.maxRequestSize) [[unlikely]]
     return {};
   const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
@@ -91,7 +91,7 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
                                                                   SendCallback& callback, TimePoint& deadline,
                                                                   std::optional<unsigned> pauses,
                                                                   const QueuedRecord* queued) {
-  TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
+  const TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.wallMillis(), upperSize(record)};
   const std::size_t needed = record::BatchHeader::kSize + size.record;
   if (queued == nullptr && topic.isHeld(topic.partitionCount())) KLAMM_TRY(awaitTurn(topic, deadline));
   record::BatchMemory spare;
@@ -117,7 +117,6 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
         MemoryChange memory = MemoryChange::Same;
         if (batch == nullptr) {
           memory = MemoryChange::NewBatch;
-          if (!record.timestamp) size.timestamp = clock_.wallMillis();
           batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses, queued);
           if (batch == nullptr) return fail(refusal());
         } else if (!fits) {
@@ -181,14 +180,6 @@ std::size_t RecordAccumulator::sizeLimit(const BatchQueue& queue, const Batch& b
   if (ceiling <= settings_.batchSize) return ceiling;
   // A batch expires as a whole, so its last record loses the time since its first.
   if (clock_.now() - batch.createdAt > settings_.deliveryTimeout / kGrowthTimeDivisor) return settings_.batchSize;
-  if (!settings_.idempotent) {
-    // A grown batch then travels alone, so it must carry more than the requests that it displaces.
-    const std::size_t usual = queue.topic.ungrownSize(settings_.batchSize);
-    const std::size_t window = settings_.maxInFlight * usual;
-    const bool isBehind =
-        queue.batches.size() >= settings_.maxInFlight || queue.lastSize > window || batch.builder.sizeInBytes() > usual;
-    if (ceiling <= window || !isBehind) return settings_.batchSize;
-  }
   if (!isCompressing_) return ceiling;
   // Only a closed batch can be compressed, so the open ones must leave most of the memory free.
   const std::size_t partitions = queue.topic.table.load(std::memory_order_acquire)->queues.size();
@@ -198,16 +189,13 @@ std::size_t RecordAccumulator::sizeLimit(const BatchQueue& queue, const Batch& b
 bool RecordAccumulator::write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record,
                               const TimestampAndSize& size, SendCallback& callback) {
   record::BatchBuilder& builder = batch.builder;
-  // The coarse clock may lag the precise clock that timestamped the first record.
-  const std::int64_t timestamp =
-      record.timestamp || builder.empty() ? size.timestamp : std::max(size.timestamp, builder.baseTimestamp());
   const std::int32_t index = builder.count();
   if (callback) batch.callbacks.makeRoom(queue.lastCallbackBytes);
-  if (!builder.append(timestamp, record.key, record.value, record.headers)) [[unlikely]]
+  if (!builder.append(size.timestamp, record.key, record.value, record.headers)) [[unlikely]]
     return false;
   builder.prefetch();
   if (callback)
-    batch.callbacks.add(std::move(callback), {.timestamp = timestamp,
+    batch.callbacks.add(std::move(callback), {.timestamp = size.timestamp,
                                               .index = index,
                                               .keySize = sizeOrNull(record.key),
                                               .valueSize = sizeOrNull(record.value)});
@@ -334,12 +322,16 @@ std::size_t RecordAccumulator::chunkSize(const BatchQueue& queue, const Batch* b
   if (batch == nullptr && size > kMinChunkSize &&
       2 * pool_->available() < static_cast<std::int64_t>(settings_.bufferMemory))
     size = 0;
-  return std::min({std::bit_ceil(std::max(size, kMinChunkSize)), settings_.batchSize,
-                   ProducerSettings::kDefaultBatchSize, settings_.bufferMemory});
+  return std::min(std::bit_ceil(std::max(size, kMinChunkSize)), maxChunkSize());
+}
+
+std::size_t RecordAccumulator::maxChunkSize() const noexcept {
+  if (!settings_.reservesIncrementally) return settings_.batchSize;
+  return std::min({settings_.batchSize, ProducerSettings::kDefaultBatchSize, settings_.bufferMemory});
 }
 
 std::size_t RecordAccumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
-  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), limitChunk(settings_.batchSize)),
+  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), limitChunk(maxChunkSize())),
                   settings_.bufferMemory);
 }
 

@@ -60,6 +60,8 @@ class RecordAccumulator {
   static constexpr TimePoint kNeverWait = kNoDeadlineYet + Duration(1);
   /// Returns the most memory that append() asks the pool for.
   [[nodiscard]] std::size_t memoryFor(const detail::BytesRecord& record) const noexcept;
+  /// Returns the most memory that a small record reserves at once.
+  [[nodiscard]] std::size_t maxChunkSize() const noexcept;
   /// The fast path of append(). If the record needs more memory, does nothing and returns a null queue.
   [[nodiscard]] AppendResult appendToOpen(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
                                           SendCallback& callback);

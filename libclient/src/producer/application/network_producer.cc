@@ -69,7 +69,7 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
       topics_(accumulator_, *client_, sender_, stalls_, closing_, clock),
       appender_(accumulator_, *client_, topics_, sender_, alarm_, partitioner_.get(), clock),
       queued_(accumulator_, *client_, topics_, appender_, sender_, transactions_.get(), bufferWatch_, clock),
-      refused_(accumulator_, *client_, topics_, sender_, waits_, stalls_, clock) {
+      refused_(accumulator_, *client_, topics_, sender_, waits_, bufferWatch_, clock) {
   sender_.onDriven([this] {
     waits_.recheck();
     queued_.wakeIfQueued();

@@ -1,7 +1,6 @@
 #include "producer/application/refused_sends.h"
 
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "client/errors/cause.h"
@@ -9,20 +8,20 @@
 namespace klamm::producer {
 namespace {
 
-/// Shorter waits for memory are the normal backpressure of a fast producer.
-constexpr Millis kLongMemoryWait{500};
+/// How long the memory is kept for a send that the application may never repeat.
+constexpr Millis kTimeToRepeat{200};
 
 }  // namespace
 
 RefusedSends::RefusedSends(RecordAccumulator& accumulator, client::Client& client, TopicLookup& topics,
-                           SenderDriver& sender, LoopWaits& waits, client::StallLog& stalls, const Clock& clock)
+                           SenderDriver& sender, LoopWaits& waits, BufferWatch& bufferWatch, const Clock& clock)
     : accumulator_(accumulator),
       settings_(accumulator.settings()),
       client_(client),
       topics_(topics),
       sender_(sender),
       waits_(waits),
-      stalls_(stalls),
+      bufferWatch_(bufferWatch),
       clock_(clock) {}
 
 void RefusedSends::remember(RefusedSend refused) {
@@ -57,7 +56,7 @@ void RefusedSends::whenSatisfied(const RefusedSend& refused, TimePoint deadline,
     return;
   }
   if (*topic != nullptr && refused.bytes > 0) {
-    whenMemoryIsFree(**topic, refused.bytes, deadline, then);
+    whenQueueIsEmpty(**topic, refused.bytes, deadline, then);
     return;
   }
   if (*topic != nullptr) {
@@ -77,32 +76,42 @@ void RefusedSends::whenSatisfied(const RefusedSend& refused, TimePoint deadline,
   });
 }
 
-void RefusedSends::whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline,
+/// This comes first, because the queued records may need the memory that the send would reserve.
+void RefusedSends::whenQueueIsEmpty(const Topic& topic, std::size_t bytes, TimePoint deadline,
                                     const DoneCallback& then) {
-  const auto hasMemory = [&pool = accumulator_.pool(), bytes] {
-    return pool.waiting() == 0 && pool.available() >= static_cast<std::int64_t>(bytes);
+  const auto isEmpty = [&topic] { return !topic.isHeld(topic.partitionCount()); };
+  const auto next = [=, this](bool isMet) {
+    if (isMet)
+      whenMemoryIsReserved(bytes, deadline, then);
+    else
+      then(noMemoryFor(bytes));
   };
-  const auto isFree = [hasMemory, &topic] { return hasMemory() && !topic.isHeld(topic.partitionCount()); };
-  const auto noLinger = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
-  const auto since = hasMemory() ? std::nullopt : std::optional(clock_.now());
-  const client::StallLog::Subject subject(topic.name);
-  // This wait takes no place in the pool's line, so BufferWatch does not see it.
-  const auto check = [this, isFree, hasMemory, noLinger, since, subject] {
-    if (isFree()) return true;
-    if (const TimePoint now = clock_.now(); since && now - *since >= kLongMemoryWait && !hasMemory()) {
-      stalls_.fail(subject, {ErrorCode::None, "buffer.memory is full, because the brokers do not keep up"}, now,
-                   {.since = since});
+  waits_.add({.condition = isEmpty, .deadline = deadline, .then = next, .isPolled = true});
+}
+
+/// Waits in the same line as blocked threads, so that small records cannot starve a large one.
+void RefusedSends::whenMemoryIsReserved(std::size_t bytes, TimePoint deadline, const DoneCallback& then) {
+  const auto reservation = std::make_shared<MemoryPool::Reservation>(accumulator_.pool(), bytes);
+  const auto noLinger =
+      reservation->isGranted() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
+  const auto isGranted = [reservation, noLinger] { return reservation->isGranted(); };
+  const auto report = [this, reservation, bytes, then](bool isMet) {
+    if (!isMet) {
+      then(noMemoryFor(bytes));
+      return;
     }
-    return false;
-  };
-  const auto report = [this, then, bytes, since, subject](bool isMet) {
-    if (since) accumulator_.pool().addWaitTime(clock_.now() - *since);
-    if (since && isMet) stalls_.succeed(subject, clock_.now());
-    then(isMet ? Error() : noMemoryFor(bytes));
+    // Any thread may repeat the send, and interceptors may change its size a little.
+    reservation->offer(bytes > accumulator_.maxChunkSize() ? bytes - bytes / 8 : 0);
+    waits_.add({.condition = [reservation] { return !reservation->isOffered(); },
+                .deadline = clock_.now() + kTimeToRepeat,
+                .then = [](bool) {}});
+    then({});
   };
   // Polled, because the socket may release a batch's memory after its response.
-  waits_.add({.condition = check, .deadline = deadline, .then = report, /*isPolled=*/.isPolled = true});
-  if (noLinger) sender_.drive();
+  waits_.add({.condition = isGranted, .deadline = deadline, .then = report, .isPolled = true});
+  if (!noLinger) return;
+  bufferWatch_.start();
+  sender_.drive();
 }
 
 }  // namespace klamm::producer

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "base/mutex.h"
+#include "producer/application/buffer_watch.h"
 #include "producer/application/loop_waits.h"
 #include "producer/application/topic_lookup.h"
 
@@ -26,7 +27,7 @@ struct RefusedSend {
 class RefusedSends {
  public:
   RefusedSends(RecordAccumulator& accumulator, client::Client& client, TopicLookup& topics, SenderDriver& sender,
-               LoopWaits& waits, client::StallLog& stalls, const Clock& clock);
+               LoopWaits& waits, BufferWatch& bufferWatch, const Clock& clock);
 
   /// Replaces this thread's entry.
   void remember(RefusedSend refused) KLAMM_EXCLUDES(mutex_);
@@ -34,11 +35,12 @@ class RefusedSends {
   [[nodiscard]] RefusedSend take() KLAMM_EXCLUDES(mutex_);
   /// Returns the topic's denial if it has arrived since this thread's last send for that topic was refused.
   [[nodiscard]] Error takeDenial(std::string_view topic);
-  /// Waits for the topic's metadata, and then for memory and its queued records. Call it on the I/O thread.
+  /// Waits for the topic's metadata, then for its queued records, and then for memory. Call it on the I/O thread.
   void whenSatisfied(const RefusedSend& refused, TimePoint deadline, const DoneCallback& then);
 
  private:
-  void whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
+  void whenQueueIsEmpty(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
+  void whenMemoryIsReserved(std::size_t bytes, TimePoint deadline, const DoneCallback& then);
 
   RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
@@ -46,7 +48,7 @@ class RefusedSends {
   TopicLookup& topics_;
   SenderDriver& sender_;
   LoopWaits& waits_;
-  client::StallLog& stalls_;
+  BufferWatch& bufferWatch_;
   const Clock& clock_;
   Mutex mutex_;
   std::map<std::thread::id, RefusedSend> refused_ KLAMM_GUARDED_BY(mutex_);

@@ -80,7 +80,7 @@ def test_a_long_wait_for_buffer_space_causes_one_warning(kafka, caplog):
             producer.send("t", b"x" * 1000)
     with pytest.raises(errors.ClosedError):
         producer.close(0)
-    assert len(re.findall(r"cannot send to t for \d+ s: buffer.memory is full", caplog.text)) == 1
+    assert len(re.findall(r"cannot accept records for \d+ s: buffer.memory is full", caplog.text)) == 1
 
 
 def test_timeouts(kafka):
