@@ -153,7 +153,7 @@ QUICK += [LATENCY[1], START, IDLE]
 IN_FLIGHT = "Like Java, Klamm has [at most five requests of 1 MiB in flight](../guide/producer.md#long-links)."
 REASONS = {
     **{case.name: IN_FLIGHT for case in LONG_LINKS},
-    **{case.name: "To keep order without idempotence, a grown batch travels alone." for case in TUNINGS[2]},
+    **{case.name: "Without idempotence, batches do not grow beyond 16 KiB." for case in TUNINGS[2]},
     CLUSTER[1].name: "librdkafka reads on one thread for each broker, and Klamm on one for all.",
     CLUSTER[2].name: "As in Java, Klamm commits all 24 positions. librdkafka commits only the one that has changed.",
     LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely.",

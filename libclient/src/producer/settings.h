@@ -52,10 +52,10 @@ struct ProducerSettings {
   bool roundRobin = false;            ///< partitioner.class named Kafka's RoundRobinPartitioner
   client::MetricsWindow metricsWindow = {};
 
-  /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large,
-  /// and with too few retries it would fail before it is split.
+  /// Returns true if a batch that waits may exceed batchSize. One that is too large can break its connection. Without
+  /// idempotence, the retries would repeat records, and with too few of them it would fail before it is split.
   [[nodiscard]] bool growsBatches() const noexcept {
-    return adaptsBatchSize && acks != Acks::None && retries >= kLossesBeforeSplit;
+    return adaptsBatchSize && idempotent && retries >= kLossesBeforeSplit;
   }
   /// Returns the size up to which a batch grows, in bytes before compression.
   [[nodiscard]] std::size_t maxBatchSize() const noexcept;

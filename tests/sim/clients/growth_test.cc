@@ -58,9 +58,9 @@ TEST_F(GrownBatches, OfSeveralPartitionsArriveOverALinkThatSlowsDown) {
   EXPECT_EQ(stored(), 7500);
 }
 
-TEST_F(GrownBatches, ArriveWithoutIdempotenceOverALinkThatSlowsDown) {
+TEST_F(GrownBatches, NeverRepeatRecordsWithoutIdempotence) {
   send("1", 1, 3000, slowDown, 1500);
-  EXPECT_GE(stored(), 4500);
+  EXPECT_EQ(stored(), 4500);
 }
 
 TEST_F(GrownBatches, ArriveIfTheBrokerClosesTheConnectionAtLargeRequests) {

@@ -188,10 +188,11 @@ TEST_F(Growth, ABatchIsSentAtBatchSizeUnlessARequestHasJustLeft) {
   EXPECT_EQ(nextSentBatch().values.size(), 34U);
 }
 
-TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutAcknowledgements) {
+TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutIdempotence) {
   EXPECT_EQ(settings.maxBatchSize(), 1'000'000U);
   EXPECT_EQ(producerSettings(Config().set("batch.size", "16384"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("acks", "0"), {})->maxBatchSize(), 16384U);
+  EXPECT_EQ(producerSettings(Config().set("acks", "1"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("retries", "1"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("max.request.size", "100000"), {})->maxBatchSize(), 99'488U);
 }
@@ -226,27 +227,6 @@ TEST_F(Growth, ASmallTopicLimitCostsOneRejection) {
   EXPECT_TRUE(warnings.empty());
 }
 
-TEST_F(Growth, WithoutIdempotenceOnlyABacklogGrowsAndNothingOvertakesIt) {
-  settings.idempotent = false;
-  open();
-  fill(4 * 16 + 50);
-  sender->drive();
-  advance(5ms);
-  for (; stored < 4 * 16; stored += 16) {
-    TakenRequest usual = takeProduceRequest();
-    ASSERT_EQ(onlyBatchOf(usual).values.size(), 16U);
-    respondWithSuccess(std::move(usual));
-  }
-  TakenRequest grown = takeProduceRequest();
-  send(valueOf(sent));
-  ++sent;
-  advance(100ms);
-  ASSERT_EQ(pendingRequestCount(), 0U);
-  respondWithError(std::move(grown), ErrorCode::MessageTooLarge);
-  serve(20);
-  EXPECT_EQ(stored, sent);
-}
-
 TEST_F(Growth, WithCompressionOpenBatchesLeaveMostOfTheMemoryFree) {
   settings.compression.type = compress::CompressionType::Lz4;
   open(100);
@@ -267,6 +247,48 @@ TEST_F(Growth, AfterAnIdleTimeNothingOvertakesAGrownBatch) {
     respondWithSuccess(std::move(grown));
     respondWithSuccess(takeProduceRequest());
   }
+}
+
+/// Apache Kafka forgets a producer by the timestamp of its last batch.
+TEST_F(Growth, AfterAnOldRecordNothingOvertakesAGrownBatch) {
+  open();
+  respondWithSuccess(sendAll(60));
+  for (const bool isAcknowledged : {true, false}) {
+    SendCallback callback;
+    TimePoint deadline = clock.now();
+    ASSERT_TRUE(
+        accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t", .timestamp = 1}, callback, deadline));
+    sender->drive();
+    advance(5ms);
+    if (isAcknowledged) respondWithSuccess(takeProduceRequest());
+    fill(50);
+    sender->drive();
+    advance(100ms);
+    send("small");
+    advance(100ms);
+    EXPECT_EQ(pendingRequestCount(), isAcknowledged ? 1U : 2U);
+    while (pendingRequestCount() > 0) respondWithSuccess(takeProduceRequest());
+  }
+}
+
+/// A broker that has forgotten the producer accepts any sequence.
+TEST_F(Growth, ALaterAcknowledgementDoesNotProveThatABatchIsStored) {
+  open();
+  respondWithSuccess(sendAll(60), 1);
+  TakenRequest grown = sendAll(40);
+  send("later");
+  advance(5ms);
+  TakenRequest later = takeProduceRequest();
+  respondWithError(std::move(grown), ErrorCode::NotLeaderOrFollower);
+  respondWithSuccess(std::move(later), 61);
+  advance(200ms);
+  takeProduceRequest().fail(ErrorCode::RequestTimedOut);
+  advance(1s);
+  TakenRequest retry = takeProduceRequest();
+  ASSERT_EQ(onlyBatchOf(retry).values.size(), 40U) << "only the whole gets a certain result";
+  respondWithError(std::move(retry), ErrorCode::MessageTooLarge);
+  refuseAllParts();
+  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
 }
 
 TEST_F(Growth, AStoredBatchThatIsThenTooLargeSucceedsOnceItIsReplicated) {

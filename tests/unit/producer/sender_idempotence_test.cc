@@ -295,8 +295,8 @@ TEST_F(IdempotentSender, BumpsTheEpochWhenTheBrokerForgotTheProducer) {
   EXPECT_EQ(results, Strings{"a@100"});
 }
 
-/// This happens when a topic is recreated: its log accepts any first sequence number.
-TEST_F(IdempotentSender, BatchOvertakenByLaterOneGetsNewSequence) {
+/// A log that is new, or has forgotten the producer, accepts any first sequence number.
+TEST_F(IdempotentSender, AnOvertakenBatchFailsInsteadOfBeingStoredOutOfOrder) {
   startIdempotent();
   send("a");
   respondWithSuccess(takeProduceRequest(), 0);
@@ -307,12 +307,10 @@ TEST_F(IdempotentSender, BatchOvertakenByLaterOneGetsNewSequence) {
   respondWithSuccess(std::move(c), 0);
   respondWithError(std::move(b), ErrorCode::OutOfOrderSequenceNumber);
   advance(300ms);
-  auto again = takeProduceRequest();
-  EXPECT_EQ(onlyBatchOf(again).values, Strings{"b"});
-  EXPECT_EQ(onlyBatchOf(again).epoch, 1);
-  EXPECT_EQ(onlyBatchOf(again).sequence, 0);
-  respondWithSuccess(std::move(again), 1);
-  EXPECT_EQ(results, (Strings{"a@0", "b@1", "c@0"}));
+  ASSERT_EQ(pendingRequestCount(), 0U);
+  send("d");
+  respondWithSuccess(takeProduceRequest(), 1);
+  EXPECT_EQ(results, (Strings{"a@0", "b!OUT_OF_ORDER_SEQUENCE_NUMBER", "c@0", "d@1"}));
 }
 
 TEST_F(IdempotentSender, NoBatchOvertakesARetryInARecreatedTopic) {

@@ -105,10 +105,11 @@ struct Batch {
   std::uint64_t generation = 0;  ///< for flush()
 
   BufferChain encoded = {};
-  std::int32_t count = 0;     ///< record count; set when drained
-  std::size_t size = 0;       ///< actual or estimated size of `encoded`; set when drained
-  std::size_t plainSize = 0;  ///< size without compression; set when drained
-  bool isGrown = false;       ///< it has more records than batch.size allows; set when drained
+  std::int32_t count = 0;                            ///< record count; set when drained
+  std::size_t size = 0;                              ///< actual or estimated size of `encoded`; set when drained
+  std::size_t plainSize = 0;                         ///< size without compression; set when drained
+  bool isGrown = false;                              ///< it has more records than batch.size allows; set when drained
+  std::int64_t maxTimestamp = record::kNoTimestamp;  ///< set when drained
   ProducerIdentity identity = {};
   std::int32_t baseSequence = record::kNoSequence;
   std::uint64_t sequencedIndex = 0;  ///< among the partition's sequenced batches

@@ -138,6 +138,7 @@ struct PartitionSendState {
   bool isLastAlone = false;  ///< no batch may follow the last one until it has a response
   bool wasDrained = false;   ///< the queue has had its turn, and goes to the end of the line
   TimePoint acknowledgedAt = TimePoint::min();
+  std::int64_t acknowledgedTimestamp = -1;  ///< the latest one in that batch
   AcknowledgedEnd acknowledgedEnd = {};
   /// When the partition last got a new leader epoch, or a gap whose outcome is unknown.
   TimePoint disturbedAt = TimePoint::min();

@@ -55,6 +55,7 @@ void BatchCompleter::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
   if (!settings_.growsBatches()) return;
   PartitionSendState& state = stateOf(batch.queue);
   state.acknowledgedAt = clock_.now();
+  state.acknowledgedTimestamp = batch.maxTimestamp;
   batch.queue.topic.limit.onAccepted(batch.plainSize, state.acknowledgedAt);
   // A leader that has lost all of a producer's records accepts any sequence, so a batch that overtook proves nothing.
   if (!hasUnfinishedBatchBefore(state, batch.order))

@@ -12,7 +12,8 @@ namespace {
 
 using WaitStep = ReplicationWait::Step;
 
-/// After a longer pause, the broker may have forgotten the producer, and would accept a batch that overtakes another.
+/// After a longer pause, or a batch with older timestamps, the broker may have forgotten the producer. It would then
+/// accept a batch that overtakes another.
 constexpr std::chrono::seconds kSurelyRemembered{10};
 /// The replica id with which ListOffsets returns the log end offset instead of the high watermark.
 constexpr std::int32_t kDebuggingReplica = -2;
@@ -68,9 +69,10 @@ BatchSplitter::BatchSplitter(RecordAccumulator& accumulator, IdempotentState& id
       clock_(clock),
       log_(log) {}
 
-void BatchSplitter::setSizes(Batch& batch) const noexcept {
+void BatchSplitter::summarize(Batch& batch) const noexcept {
   batch.size = batch.builder.estimatedSize(batch.queue.topic.ratio.load(std::memory_order_relaxed));
   batch.plainSize = batch.builder.plainSize();
+  batch.maxTimestamp = batch.builder.maxTimestamp();
   batch.isGrown = settings_.growsBatches() && batch.builder.count() > 1 &&
                   std::min(batch.size, batch.plainSize) > settings_.batchSize;
 }
@@ -78,8 +80,13 @@ void BatchSplitter::setSizes(Batch& batch) const noexcept {
 /// If a grown batch is rejected, a smaller one after it must not be accepted. Only sequences prevent that, and only
 /// while the broker knows the producer. A size that is on trial goes alone too, so that it costs one rejection.
 bool BatchSplitter::goesAlone(const Batch& batch, TimePoint now) const noexcept {
-  return batch.isGrown && (!settings_.idempotent || stateOf(batch.queue).acknowledgedAt < now - kSurelyRemembered ||
-                           !batch.queue.topic.limit.isProven(batch.plainSize));
+  if (!batch.isGrown) return false;
+  const PartitionSendState& state = stateOf(batch.queue);
+  const std::int64_t recent = clock_.wallMillis() - Millis(kSurelyRemembered).count();
+  const auto isOld = [recent](const Batch* earlier) { return earlier->maxTimestamp < recent; };
+  const bool mayBeForgotten = state.acknowledgedAt < now - kSurelyRemembered || state.acknowledgedTimestamp < recent ||
+                              std::ranges::any_of(state.sequences.inFlight, isOld);
+  return mayBeForgotten || !batch.queue.topic.limit.isProven(batch.plainSize);
 }
 
 std::size_t BatchSplitter::split(Batch& whole, std::size_t limit) {
@@ -126,8 +133,6 @@ void BatchSplitter::learnLimit(DrainedRequest& request, ErrorCode error) {
 std::size_t BatchSplitter::allowedSize(const Topic& topic, const BrokerState& node) const noexcept {
   if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
   const std::size_t usual = topic.ungrownSize(settings_.batchSize);
-  // A grown batch then travels alone, so it must carry more than the requests that it displaces.
-  if (!settings_.idempotent && node.limit.ceiling() / settings_.maxInFlight <= settings_.batchSize) return usual;
   return std::max(std::min(topic.limit.allowed(), topic.ungrownSize(node.limit.allowed())), usual);
 }
 
@@ -137,6 +142,7 @@ bool BatchSplitter::needsSplit(const Batch& first, const BrokerState& node) cons
   if (!first.isGrown) return false;
   if (first.encoded.empty()) return first.plainSize > allowedSize(first.queue.topic, node);
   const PartitionSendState& state = stateOf(first.queue);
+  if (IdempotentState::isOvertaken(state.sequences, first)) return false;  // its parts could only fail
   // A batch may expire in flight. The timeout of that request then comes later, but is not the result of another try.
   const bool predatesGap = state.sequences.unresolved && first.drainedAt < state.disturbedAt;
   const TimePoint since =

@@ -30,8 +30,8 @@ class BatchSplitter {
   BatchSplitter(RecordAccumulator& accumulator, IdempotentState& idempotence, BatchCompleter& completer,
                 client::StallLog& stalls, const Clock& clock, const Log& log);
 
-  /// Sets the size fields of a batch that has never been sent.
-  void setSizes(Batch& batch) const noexcept;
+  /// Sets the sizes and the latest timestamp of a batch that has never been sent.
+  void summarize(Batch& batch) const noexcept;
   [[nodiscard]] bool goesAlone(const Batch& batch, TimePoint now) const noexcept;
   /// Tells the broker's RequestLimit how the request ended. `error` is that of the connection, if any.
   void learnLimit(DrainedRequest& request, ErrorCode error);

@@ -112,12 +112,9 @@ bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch
     return true;
   }
   if (error == ErrorCode::OutOfOrderSequenceNumber) {
-    // If the broker has already accepted a later batch, the topic was recreated and its log starts with that batch. The
-    // broker will never accept this sequence.
-    const bool isOvertaken = partition.lastAcked >= 0 && !comesAfter(batch.baseSequence, partition.lastAcked);
-    if (isOvertaken) {
-      if (current) requestBump(partition);
-    } else if (!partition.unresolved) {
+    // The broker will never accept this sequence, and a new one would store the batch out of order, or twice.
+    if (isOvertaken(partition, batch)) return !current;
+    if (!partition.unresolved) {
       // If this is not the next sequence, an earlier batch failed and will be retried first.
       if (!partition.isNext(batch.baseSequence)) return true;
       if (current) requestBump(partition);
@@ -168,15 +165,18 @@ void IdempotentState::onNewTopic(PartitionSequences& partition) {
   partition.isRecreated = true;
 }
 
+bool IdempotentState::isOvertaken(const PartitionSequences& partition, const Batch& batch) noexcept {
+  return partition.lastAcked >= 0 && !comesAfter(batch.baseSequence, partition.lastAcked);
+}
+
 bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
   if (!part.wholeEnd || hasOpenGap(partition) || partition.isRecreated || part.identity != partition.identity)
     return false;
-  return partition.isNext(part.baseSequence) ||
-         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
+  return partition.isNext(part.baseSequence);
 }
 
 bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
-  return part.wholeEnd && (hasOpenGap(partition) || partition.isRecreated);
+  return part.wholeEnd && (hasOpenGap(partition) || partition.isRecreated || isOvertaken(partition, part));
 }
 
 void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
@@ -189,7 +189,7 @@ void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& pa
 }
 
 void IdempotentState::passOnSequence(PartitionSequences& partition, Batch& rejected) {
-  if (transactional_ || !isStoredInWhole(partition, rejected) || !partition.isNext(rejected.baseSequence)) return;
+  if (transactional_ || !isStoredInWhole(partition, rejected)) return;
   if (partition.inFlight.size() < 2 || partition.inFlight.front() != &rejected) return;
   Batch& next = *partition.inFlight[1];
   if (next.wholeEnd != rejected.wholeEnd) return;

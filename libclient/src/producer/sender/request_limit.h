@@ -23,8 +23,6 @@ class RequestLimit {
 
   /// Returns the size of the largest request that may be sent now. Batches that have not grown ignore it.
   [[nodiscard]] std::size_t allowed() const noexcept;
-  /// Returns the size above which a request is expected to fail.
-  [[nodiscard]] std::size_t ceiling() const noexcept { return ceiling_; }
   /// Returns true if there was a setback at or after `time`.
   [[nodiscard]] bool hadSetbackSince(TimePoint time) const noexcept { return setbackAt_ >= time; }
 

@@ -384,7 +384,7 @@ bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& ca
       const SpinGuard guard(queue.lock);
       if (!mayDrainFirst(queue, now, linger)) return true;
       first = queue.batches.front().get();
-      if (first->encoded.empty()) splitter_.setSizes(*first);
+      if (first->encoded.empty()) splitter_.summarize(*first);
       if (!maySplit || !splitter_.needsSplit(*first, *request.node)) {
         if (!capacity.take(*first)) return false;
         request.batches.push_back(std::move(queue.batches.front()));

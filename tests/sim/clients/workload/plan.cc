@@ -45,16 +45,6 @@ void configureForFloods(Draw& draw, const Plan& plan, App& writer) {
   if (plan.maxMessageBytes < kDefaultBatchSize) writer.config["batch.size"] = {"4096", "4096"};
 }
 
-/// Without idempotence, only a backlog makes batches grow. A small window gives one before the limit drops, and another
-/// after that.
-void favourBacklogs(Plan& plan) {
-  for (App& app : plan.apps) {
-    if (app.kind != AppKind::Writer || app.has("acks", "0")) continue;
-    app.config["enable.idempotence"] = {"false", "false"};
-    app.config["max.in.flight.requests.per.connection"].value = "2";
-  }
-}
-
 void addFloods(Draw& draw, Plan& plan) {
   plan.hasFloods = true;
   if (draw.onceIn(3)) plan.maxMessageBytes = anyLimit(draw);
@@ -71,8 +61,6 @@ void addFloods(Draw& draw, Plan& plan) {
                            .seed = draw.nextSeed(),
                            .limit = std::min(plan.maxMessageBytes, anyLimit(draw))});
   }
-  const bool onlyLowersLimit = !plan.faults.empty() && plan.faults.front().kind == FaultKind::LowerLimit;
-  if (onlyLowersLimit && plan.faults.front().seed % 2 == 0) favourBacklogs(plan);
 }
 
 /// Batches grow during the first floods, and then no longer fit through the links within request.timeout.ms.

@@ -93,7 +93,7 @@ struct App {
   [[nodiscard]] std::size_t batchSize() const {
     return has("batch.size", "") ? kDefaultBatchSize : bytes("batch.size");
   }
-  [[nodiscard]] bool growsBatches() const { return has("batch.size", "") && !has("acks", "0"); }
+  [[nodiscard]] bool growsBatches() const { return has("batch.size", "") && has("enable.idempotence", "true"); }
   [[nodiscard]] bool compresses() const { return !has("compression.type", "none"); }
 
   // `seed` is a random number, so each of these holds for a fixed share of the applications.
