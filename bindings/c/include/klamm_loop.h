@@ -90,6 +90,11 @@ KLAMM_API int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, in
 KLAMM_API int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_records_t** records,
                                       klamm_error_t** error);
+/* Like klamm_consumer_seek_all(), for records of the last klamm_consumer_take() that you cannot deliver yet. They
+ * return to the front of the buffer, the last row first, unless a rebalance or a new leader requires another fetch.
+ * Does not block. */
+KLAMM_API int32_t klamm_consumer_put_back(klamm_consumer_t* consumer, const klamm_partitions_t* offsets,
+                                          klamm_error_t** error);
 /* Lets on_partitions_revoked return before its work is done. The member keeps the partitions and may commit them until
  * you free *revocation, for up to max.poll.interval.ms. Keep polling meanwhile. Sets *revocation to NULL if the
  * partitions are lost, and inside klamm_consumer_unsubscribe() or _close(). Fails with KLAMM_ILLEGAL_STATE outside the

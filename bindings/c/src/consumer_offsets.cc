@@ -1,3 +1,5 @@
+#include <klamm_loop.h>
+
 #include <map>
 #include <utility>
 #include <vector>
@@ -83,6 +85,18 @@ int32_t klamm_consumer_seek_all(klamm_consumer_t* consumer, const klamm_partitio
     if (!c::isA(offsets)) return c::illegalArgument("the list is NULL");
     for (const c::PartitionRow& row : offsets->rows) {
       if (Error failure = consumer->backend->seek({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
+        return failure;
+    }
+    return {};
+  });
+}
+
+int32_t klamm_consumer_put_back(klamm_consumer_t* consumer, const klamm_partitions_t* offsets, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (!c::isA(offsets)) return c::illegalArgument("the list is NULL");
+    for (const c::PartitionRow& row : offsets->rows) {
+      if (Error failure =
+              consumer->backend->putBack({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
         return failure;
     }
     return {};

@@ -28,15 +28,13 @@ CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], e
 Positions: TypeAlias = dict[TopicPartition, OffsetAndMetadata]
 Records: TypeAlias = list[ConsumerRecord[Any, Any]]
 _TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again, if a rebalance has dropped it
-_PUT_BACK = "klamm.put-back"  # as the metadata of a seek, makes the library keep its buffer
 
 
-def first_offsets(records: Sequence[ConsumerRecord], metadata: str = "") -> Positions:
+def first_offsets(records: Sequence[ConsumerRecord]) -> Positions:
     """Lists the last partition first, so that putting each back at the front of the buffer restores their order."""
     first = {(record.topic, record.partition): record for record in reversed(records)}
     return {
-        TopicPartition(*key): OffsetAndMetadata(record.offset, metadata, record.leader_epoch)
-        for key, record in first.items()
+        TopicPartition(*key): OffsetAndMetadata(record.offset, "", record.leader_epoch) for key, record in first.items()
     }
 
 
@@ -85,7 +83,8 @@ class Reader:
 
     def put_back(self, kept: int = 0) -> None:
         """Returns the taken records to the front of the library's buffer, except for the first `kept`."""
-        self._seek(first_offsets(self.cursor.taken[kept:], _PUT_BACK))
+        if offsets := first_offsets(self.cursor.taken[kept:]):
+            c.consumer_put_back(self._backend.handle, _library.partition_list(offsets))
         self.cursor.taken = self.cursor.taken[:kept]
 
     def rewind(self) -> None:

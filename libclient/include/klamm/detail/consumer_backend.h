@@ -117,6 +117,8 @@ class KLAMM_EXPORT ConsumerBackend {
   }
 
   virtual Error seek(const TopicPartition& partition, OffsetAndMetadata to) { return notImplemented("seek"); }
+  /// Like seek(), but records of the last poll with PollOptions::onlyTakes return to the front of the buffer.
+  virtual Error putBack(const TopicPartition& partition, OffsetAndMetadata first) { return notImplemented("putBack"); }
   /// An empty list means all assigned partitions.
   virtual Error seekToBeginning(const TopicPartitions& partitions) { return notImplemented("seekToBeginning"); }
   virtual Error seekToEnd(const TopicPartitions& partitions) { return notImplemented("seekToEnd"); }

@@ -9,7 +9,6 @@
 #include <optional>
 #include <set>
 #include <stop_token>
-#include <string_view>
 #include <utility>
 
 #include "base/backoff.h"
@@ -26,8 +25,6 @@ namespace {
 
 /// Kafka's default timeout for close().
 constexpr Millis kCloseTimeout{30'000};
-/// The metadata of a seek with which the Python package returns records that it has taken but not delivered.
-constexpr std::string_view kPutBackMetadata = "klamm.put-back";
 
 /// The exactly-once loops get the group's metadata just before they send their offsets. Returns an abortable error if
 /// a topic has got a new id since the last poll, because the polled offsets may mean nothing under that id.
@@ -614,12 +611,19 @@ Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeo
 
 // ---- positions ------------------------------------------------------------------------------------------------------
 
+Error NetworkConsumer::putBack(const TopicPartition& partition, OffsetAndMetadata first) {
+  const Guard guard(*this);
+  if (guard.error()) return guard.error();
+  if (first.leaderEpoch.value_or(0) < 0) first.leaderEpoch.reset();
+  const bool isRestored = hasOnlyTaken_ && collector_.restoreTaken(partition, first);
+  return isRestored ? Error() : seek(partition, std::move(first));
+}
+
 Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata to) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
   if (to.leaderEpoch.value_or(0) < 0) to.leaderEpoch.reset();
-  if (hasOnlyTaken_ && to.metadata == kPutBackMetadata && collector_.restoreTaken(partition, to)) return {};
   const auto cluster = thread_->metadata().snapshot();
   const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
   const MutexLock lock(shared_->mutex);

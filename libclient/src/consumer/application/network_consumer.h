@@ -51,6 +51,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Error poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options = {}) override;
   Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) override;
   Error commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) override;
+  Error putBack(const TopicPartition& partition, OffsetAndMetadata first) override;
   Error seek(const TopicPartition& partition, OffsetAndMetadata to) override;
   Error seekToBeginning(const TopicPartitions& partitions) override;
   Error seekToEnd(const TopicPartitions& partitions) override;
