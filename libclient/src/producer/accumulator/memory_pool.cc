@@ -45,6 +45,11 @@ MemoryPool::Reservation::Reservation(MemoryPool& pool, std::size_t bytes)
     : pool_(pool), waiter_{static_cast<std::int64_t>(bytes)} {
   KLAMM_CHECK(bytes <= pool_.capacity_);
   const MutexLock lock(pool_.mutex_);
+  if (pool_.waiters_.empty() && !pool_.closed_ && pool_.available_ >= waiter_.bytes) {
+    pool_.available_ -= waiter_.bytes;
+    waiter_.granted = true;
+    return;
+  }
   waiter_.since = systemClock().now();
   pool_.waiters_.push_back(&waiter_);
   pool_.grantInOrder();
