@@ -357,6 +357,14 @@ TEST(Wiring, ConsumerRefusesConflictingSettings) {
         << key;
 }
 
+TEST(Wiring, TheRetryBackoffIsLoweredToItsMaximum) {
+  for (const ClientKind kind : {ClientKind::Producer, ClientKind::Consumer, ClientKind::Admin}) {
+    Config config{{"bootstrap.servers", "a:1"}, {"retry.backoff.ms", 1000}};
+    const Fields atMaximum = fieldsOf(config, kind);
+    EXPECT_EQ(fieldsOf(config.set("retry.backoff.ms", 20'000), kind), atMaximum);
+  }
+}
+
 TEST(Wiring, MaximumDurationMeansNoLimit) {
   const Config config{{"linger.ms", "9223372036854775807"}};
   const Duration linger = config.get(config::lingerMs, ClientKind::Producer);

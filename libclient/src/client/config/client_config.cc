@@ -71,7 +71,10 @@ void reconcileBackoffs(const Config& config, ClientSettings& settings) {
     settings.reconnectBackoffMax = settings.reconnectBackoff;
     log.warn("reconnect.backoff.ms is set without reconnect.backoff.max.ms, so the backoff does not grow");
   }
-  if (settings.retryBackoff > settings.retryBackoffMax) log.warn("retry.backoff.ms is lowered to retry.backoff.max.ms");
+  if (settings.retryBackoff > settings.retryBackoffMax) {
+    settings.retryBackoff = settings.retryBackoffMax;
+    log.warn("retry.backoff.ms is lowered to retry.backoff.max.ms");
+  }
   if (settings.connectionSetupTimeout > settings.connectionSetupTimeoutMax)
     log.warn("socket.connection.setup.timeout.ms is lowered to socket.connection.setup.timeout.max.ms");
 }

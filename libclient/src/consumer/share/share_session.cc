@@ -209,7 +209,7 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
     failures_ = 0;
     readPartitions(*response, out);
     // The broker responds at once while a partition has an error.
-    if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.initial;
+    if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
   }
   finishSent(out);
 }

@@ -112,8 +112,9 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
   settings.group.heartbeatInterval = config.get(key::heartbeatIntervalMs, kConsumer);
   settings.group.maxPollInterval = config.get(key::maxPollIntervalMs, kConsumer);
   settings.group.requestTimeout = config.get(key::requestTimeoutMs, kConsumer);
-  settings.group.retryBackoff = config.get(key::retryBackoffMs, kConsumer);
   settings.group.retryBackoffMax = config.get(key::retryBackoffMaxMs, kConsumer);
+  settings.group.retryBackoff =
+      std::min<Duration>(config.get(key::retryBackoffMs, kConsumer), settings.group.retryBackoffMax);
   if (::strcasecmp(config.get(key::groupProtocol, kConsumer).c_str(), "consumer") == 0)
     settings.group.protocol = GroupProtocol::Consumer;
   if (std::string name = config.get(key::groupRemoteAssignor, kConsumer); !name.empty())
