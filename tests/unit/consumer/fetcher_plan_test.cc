@@ -43,6 +43,14 @@ TEST_F(IdlePartitions, PausedPartitionIsIdleToo) {
   EXPECT_EQ(marked(), 0U);
 }
 
+TEST_F(IdlePartitions, DoNotProlongTheBackoffOfAnotherPartition) {
+  state(0).retryAt = now_ + settings_.retryBackoff;  // the error may have come from a catch-up fetch
+  EXPECT_EQ(Millis(plan().at(0).body.maxWaitMs), settings_.retryBackoff);
+  now_ += settings_.retryBackoff;
+  respond(1, {});
+  EXPECT_EQ(Millis(plan().at(0).body.maxWaitMs), settings_.maxWait);
+}
+
 TEST_F(IdlePartitions, NewSessionListsThem) {
   (void)plan();
   (void)fetcher().validateResponse(1, klamm::fail(ErrorCode::NetworkException), now_);

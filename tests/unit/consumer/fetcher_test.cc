@@ -322,6 +322,17 @@ TEST_F(FetcherTest, RediscoversPreferredReplicaAfterItExpires) {
   EXPECT_EQ(plan().at(0).node, 2) << "should return to the preferred replica";
 }
 
+TEST_F(FetcherTest, UsesAPreferredReplicaEvenIfMetadataExpiresAtOnce) {
+  settings_.metadataMaxAge = Duration::zero();
+  assign({{"t", 0}});
+  (void)plan();
+  auto follower = data(0);
+  follower.preferredReadReplica = 2;
+  respond(1, {follower});
+  now_ += settings_.maxWait;  // the follower may be holding a Fetch for other partitions
+  EXPECT_EQ(plan().at(0).node, 2);
+}
+
 TEST_F(FetcherTest, SeekDiscardsBothInFlightFetches) {
   startSession();
   ASSERT_TRUE(begin(1, {data(0, batch(2))}));

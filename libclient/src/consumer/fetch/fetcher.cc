@@ -15,6 +15,8 @@ namespace {
 
 /// A request that is unanswered for this long is probably waiting for records.
 constexpr Millis kCatchUpDelay{10};
+/// A preferred replica that expires before its first Fetch is never read, because the leader only names it again.
+constexpr Millis kTimeToReachReplica{1000};
 
 bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMetadata& partition, client::NodeId node) {
   return cluster.node(node) != nullptr && std::ranges::count(partition.replicas, node) > 0 &&
@@ -50,11 +52,12 @@ Fetcher::Route Fetcher::routeOf(const PartitionState& state, const client::Clust
 std::optional<Fetcher::Route> Fetcher::usableRoute(PartitionState& state, const client::ClusterSnapshot& cluster,
                                                    TimePoint now) {
   if (!state.fetchable()) return std::nullopt;
+  const Route route = routeOf(state, cluster, now);
   if (state.retryAt > now) {
+    if (route.node >= 0) brokers_[route.node].awaitsBackoff = true;
     retryBy(state.retryAt);
     return std::nullopt;
   }
-  const Route route = routeOf(state, cluster, now);
   if (route.node < 0) {
     metadataMissing_ = true;
     return std::nullopt;
@@ -228,6 +231,7 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
   std::vector<Request> requests;
   for (auto& [node, broker] : brokers_) {
     const bool held = std::exchange(broker.held, false);
+    const bool awaitsBackoff = std::exchange(broker.awaitsBackoff, false);
     FirstReads firstReads = std::exchange(broker.firstReads, {});
     if (broker.inFlight || broker.session.wantedCount() == 0) continue;
     if (broker.retryAt > now) {
@@ -239,16 +243,17 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
                                  .awaitedSince = now,
                                  .partitionCount = broker.session.wantedCount(),
                                  .firstReads = std::move(firstReads)};
-      requests.push_back(makeRequest(node, broker.session));
+      const Duration maxWait = awaitsBackoff ? std::min(settings_.maxWait, settings_.retryBackoff) : settings_.maxWait;
+      requests.push_back(makeRequest(node, broker.session, maxWait));
     }
   }
   return requests;
 }
 
-Fetcher::Request Fetcher::makeRequest(client::NodeId node, FetchSession& session) const {
+Fetcher::Request Fetcher::makeRequest(client::NodeId node, FetchSession& session, Duration maxWait) const {
   Request request;
   request.node = node;
-  request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(settings_.maxWait).count());
+  request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(maxWait).count());
   request.body.minBytes = settings_.minBytes;
   request.body.maxBytes = settings_.maxBytes;
   request.body.isolationLevel = settings_.readCommitted ? 1 : 0;
@@ -441,7 +446,8 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
     }
     if (partition.preferredReplica >= 0) {  // also the same one again, when it had expired
       state->preferredReplica = partition.preferredReplica;
-      state->preferredUntil = now + settings_.metadataMaxAge;
+      state->preferredUntil =
+          now + std::max<Duration>(settings_.metadataMaxAge, settings_.maxWait + kTimeToReachReplica);
     }
     if (!partition.records) continue;
     FetchGrowth::Sample sample{.bytes = partition.records->sizeInBytes(),

@@ -158,6 +158,7 @@ class Fetcher {
     RoundTripEstimate roundTrip = {};
     // Collected by plan().
     bool held = false;
+    bool awaitsBackoff = false;  ///< its request leaves out a partition, and so must not outlast the backoff
     FirstReads firstReads = {};
   };
   /// Where the metadata says to fetch a partition.
@@ -198,7 +199,7 @@ class Fetcher {
   [[nodiscard]] bool mayBeIdle(const PartitionState& state) const noexcept;
   [[nodiscard]] bool shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now);
   [[nodiscard]] std::vector<Request> startRequests(std::size_t buffered, TimePoint now);
-  [[nodiscard]] Request makeRequest(client::NodeId node, FetchSession& session) const;
+  [[nodiscard]] Request makeRequest(client::NodeId node, FetchSession& session, Duration maxWait) const;
   [[nodiscard]] static std::int64_t predictedOffset(const Broker& broker, const PartitionState& state);
   [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
   [[nodiscard]] static FetchTiming measure(Broker& broker, const InFlight& request, TimePoint now);
