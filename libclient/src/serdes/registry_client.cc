@@ -271,11 +271,11 @@ void RegistryClient::cacheResult(const Query& query, Lookup lookup, int status) 
   if (kept->result) {
     highestId_ = std::max(highestId_.load(), (*kept->result)->registered.id);
     lastUnavailable_.clear();
-  } else if (kept->result.error().retriable()) {
-    const std::string schema = query.writer != nullptr ? query.key : query.id.text();
+  } else if (query.writer == nullptr && kept->result.error().retriable()) {
+    const std::string schema = query.id.text();
     // A 500 or a malformed response may concern only this schema. Any other transient failure, or a second schema that
     // fails in a row, counts as an outage. All readers that miss the cache then fail without a request for a while.
-    // Writers still ask, because a failed send is not repeated like a failed poll.
+    // Writers take no part in this, because a failed send is not repeated like a failed poll.
     const bool mayConcernOneSchema =
         (status == 500 || status == 200) && (lastUnavailable_.empty() || lastUnavailable_ == schema);
     if (!mayConcernOneSchema) outage_ = kept;
