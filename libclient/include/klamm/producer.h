@@ -46,7 +46,7 @@ struct ProducerOptions {
 ///     producer.flush();
 ///
 /// send() copies the record into its partition's open batch and returns. The producer sends the batch when it reaches
-/// batch.size or after linger.ms. If batch.size is not set, a batch grows while it waits. The producer retries
+/// batch.size or after linger.ms. If batch.size is not set, a batch may grow while it waits. The producer retries
 /// transient failures until delivery.timeout.ms expires. With idempotence (the default), retries by this producer
 /// never duplicate or reorder records. Unsent and unacknowledged batches use at most buffer.memory. When that is full,
 /// send() blocks for up to max.block.ms.
@@ -161,7 +161,8 @@ class Producer {
   [[nodiscard]] Error trySend(const Record& record, SendCallback callback);
 
   /// Calls `callback` when it is time to repeat this thread's last refused trySend() or sendOrQueue(), which may be
-  /// refused again. After max.block.ms, passes the error that send() would have reported.
+  /// refused again. After max.block.ms, passes the error that send() would have reported. It waits for memory in
+  /// line with the other senders, and that memory is kept for 200 ms.
   void whenWritable(DoneCallback callback);
 
   /// Like send(), but a record that has to wait for metadata goes into its topic's queue, for up to max.block.ms. No

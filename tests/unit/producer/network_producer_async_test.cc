@@ -85,11 +85,13 @@ TEST_F(ProducerOnALoop, SmallRecordsCannotTakeTheMemoryThatALargeOneHasWaitedFor
   EXPECT_EQ(writable.get(), ErrorCode::None);
 }
 
-TEST_F(ProducerOnALoop, ASendThatIsNeverRepeatedGivesUpItsMemory) {
-  startFull();
-  ASSERT_EQ(producer->trySend({.topic = "t", .value = std::string(65'000, 'x')}, nullptr).code(),
-            ErrorCode::WouldBlock);
-  producer->whenWritable(fulfilling(writable));
+TEST_F(ProducerOnALoop, SendsThatAreNeverRepeatedDoNotHoldUpTheOthers) {
+  startFull(/*maxBlock=*/20s);
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_EQ(producer->trySend({.topic = "t", .value = std::string(65'000, 'x')}, nullptr).code(),
+              ErrorCode::WouldBlock);
+    producer->whenWritable(fulfilling(writable));
+  }
   client->network().respondToHeld();
   ASSERT_EQ(writable.get(), ErrorCode::None);
   producer->send(record, recordingCallback(sent));

@@ -284,9 +284,6 @@ TEST_F(Growth, ALaterAcknowledgementDoesNotProveThatABatchIsStored) {
   advance(200ms);
   takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   advance(1s);
-  TakenRequest retry = takeProduceRequest();
-  ASSERT_EQ(onlyBatchOf(retry).values.size(), 40U) << "only the whole gets a certain result";
-  respondWithError(std::move(retry), ErrorCode::MessageTooLarge);
   refuseAllParts();
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
 }

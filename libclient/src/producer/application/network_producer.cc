@@ -157,7 +157,7 @@ Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, Se
   if (error.code() == ErrorCode::WouldBlock) {
     refused_.remember({.topic = std::string(record.topic),
                        .partition = record.partition.value_or(-1),
-                       .bytes = accumulator_.memoryFor(record),
+                       .bytes = appender_.checkSize(record) ? accumulator_.memoryFor(record) : 0,
                        .refusedAt = clock_.now()});
   }
   return error;

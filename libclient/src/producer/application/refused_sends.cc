@@ -91,27 +91,34 @@ void RefusedSends::whenQueueIsEmpty(const Topic& topic, std::size_t bytes, TimeP
 
 /// Waits in the same line as blocked threads, so that small records cannot starve a large one.
 void RefusedSends::whenMemoryIsReserved(std::size_t bytes, TimePoint deadline, const DoneCallback& then) {
-  const auto reservation = std::make_shared<MemoryPool::Reservation>(accumulator_.pool(), bytes);
+  auto reservation = std::make_shared<MemoryPool::Reservation>(accumulator_.pool(), bytes);
   const auto noLinger =
       reservation->isGranted() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
-  const auto isGranted = [reservation, noLinger] { return reservation->isGranted(); };
-  const auto report = [this, reservation, bytes, then](bool isMet) {
-    if (!isMet) {
-      then(noMemoryFor(bytes));
-      return;
-    }
-    // Any thread may repeat the send, and interceptors may change its size a little.
-    reservation->offer(bytes > accumulator_.maxChunkSize() ? bytes - bytes / 8 : 0);
-    waits_.add({.condition = [reservation] { return !reservation->isOffered(); },
-                .deadline = clock_.now() + kTimeToRepeat,
-                .then = [](bool) {}});
-    then({});
+  // Each abandoned send would hold up the line in turn. So the first ends all waits, and the live senders line up
+  // again.
+  const auto isDismissed = [this, before = abandonedSends_] { return abandonedSends_ != before; };
+  const auto isOver = [reservation, isDismissed, noLinger] { return isDismissed() || reservation->isGranted(); };
+  auto report = [this, reservation, isDismissed, bytes, then](bool isMet) mutable {
+    if (isMet && !isDismissed()) keepForRepeat(reservation);
+    reservation.reset();
+    then(isMet ? Error() : noMemoryFor(bytes));
   };
   // Polled, because the socket may release a batch's memory after its response.
-  waits_.add({.condition = isGranted, .deadline = deadline, .then = report, .isPolled = true});
+  waits_.add({.condition = isOver, .deadline = deadline, .then = report, .isPolled = true});
   if (!noLinger) return;
   bufferWatch_.start();
   sender_.drive();
+}
+
+void RefusedSends::keepForRepeat(const std::shared_ptr<MemoryPool::Reservation>& granted) {
+  const std::size_t bytes = granted->bytes();
+  // Any thread may repeat the send, and interceptors may change its size a little.
+  granted->offer(bytes > accumulator_.maxChunkSize() ? bytes - bytes / 8 : 0);
+  const auto isUsed = [granted] { return !granted->isOffered(); };
+  const auto count = [this](bool wasUsed) {
+    if (!wasUsed) ++abandonedSends_;
+  };
+  waits_.add({.condition = isUsed, .deadline = clock_.now() + kTimeToRepeat, .then = count});
 }
 
 }  // namespace klamm::producer

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -19,7 +20,7 @@ namespace klamm::producer {
 struct RefusedSend {
   std::string topic = {};
   std::int32_t partition = -1;
-  std::size_t bytes = 0;  ///< 0 for tryPartitionCount()
+  std::size_t bytes = 0;  ///< 0 if it needs only metadata
   TimePoint refusedAt = {};
 };
 
@@ -41,6 +42,7 @@ class RefusedSends {
  private:
   void whenQueueIsEmpty(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
   void whenMemoryIsReserved(std::size_t bytes, TimePoint deadline, const DoneCallback& then);
+  void keepForRepeat(const std::shared_ptr<MemoryPool::Reservation>& granted);
 
   RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
@@ -50,6 +52,7 @@ class RefusedSends {
   LoopWaits& waits_;
   BufferWatch& bufferWatch_;
   const Clock& clock_;
+  std::uint64_t abandonedSends_ = 0;  ///< that were not repeated in time; I/O thread only
   Mutex mutex_;
   std::map<std::thread::id, RefusedSend> refused_ KLAMM_GUARDED_BY(mutex_);
 };

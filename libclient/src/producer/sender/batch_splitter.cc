@@ -12,9 +12,11 @@ namespace {
 
 using WaitStep = ReplicationWait::Step;
 
-/// After a longer pause, or a batch with older timestamps, the broker may have forgotten the producer. It would then
-/// accept a batch that overtakes another.
+/// After a longer pause, the broker may have forgotten the producer, and would accept a batch that overtakes another.
 constexpr std::chrono::seconds kSurelyRemembered{10};
+/// Apache Kafka measures that pause from the last batch's timestamp, and allows a day by default. This limit must
+/// exceed the time that records wait in the buffer, or a backlog would slow itself down.
+constexpr Millis kRecentTimestamp = std::chrono::hours(1);
 /// The replica id with which ListOffsets returns the log end offset instead of the high watermark.
 constexpr std::int32_t kDebuggingReplica = -2;
 constexpr std::int32_t kConsumerReplica = -1;
@@ -82,7 +84,7 @@ void BatchSplitter::summarize(Batch& batch) const noexcept {
 bool BatchSplitter::goesAlone(const Batch& batch, TimePoint now) const noexcept {
   if (!batch.isGrown) return false;
   const PartitionSendState& state = stateOf(batch.queue);
-  const std::int64_t recent = clock_.wallMillis() - Millis(kSurelyRemembered).count();
+  const std::int64_t recent = clock_.wallMillis() - kRecentTimestamp.count();
   const auto isOld = [recent](const Batch* earlier) { return earlier->maxTimestamp < recent; };
   const bool mayBeForgotten = state.acknowledgedAt < now - kSurelyRemembered || state.acknowledgedTimestamp < recent ||
                               std::ranges::any_of(state.sequences.inFlight, isOld);
@@ -142,7 +144,6 @@ bool BatchSplitter::needsSplit(const Batch& first, const BrokerState& node) cons
   if (!first.isGrown) return false;
   if (first.encoded.empty()) return first.plainSize > allowedSize(first.queue.topic, node);
   const PartitionSendState& state = stateOf(first.queue);
-  if (IdempotentState::isOvertaken(state.sequences, first)) return false;  // its parts could only fail
   // A batch may expire in flight. The timeout of that request then comes later, but is not the result of another try.
   const bool predatesGap = state.sequences.unresolved && first.drainedAt < state.disturbedAt;
   const TimePoint since =

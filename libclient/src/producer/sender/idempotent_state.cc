@@ -26,6 +26,12 @@ bool hasOpenGap(const PartitionSequences& partition) noexcept {
           !comesAfter(record::incrementSequence(partition.lastAcked, 1), *partition.unresolved));
 }
 
+/// Returns true if a later batch was acknowledged. That does not prove that this one is stored, because a log that is
+/// new, or has forgotten the producer, accepts any sequence.
+bool isOvertaken(const PartitionSequences& partition, const Batch& batch) noexcept {
+  return partition.lastAcked >= 0 && !comesAfter(batch.baseSequence, partition.lastAcked);
+}
+
 }  // namespace
 
 bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
@@ -163,10 +169,6 @@ void IdempotentState::onNewTopic(PartitionSequences& partition) {
   if (!partition.identity.valid()) return;
   requestBump(partition);
   partition.isRecreated = true;
-}
-
-bool IdempotentState::isOvertaken(const PartitionSequences& partition, const Batch& batch) noexcept {
-  return partition.lastAcked >= 0 && !comesAfter(batch.baseSequence, partition.lastAcked);
 }
 
 bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {

@@ -80,9 +80,6 @@ class IdempotentState {
   /// any first sequence, so the next batch goes alone. Without transactions, the partition also restarts at the next
   /// epoch. Batches that may be written keep their sequences, because a request by name can reach either topic.
   void onNewTopic(PartitionSequences& partition);
-  /// Returns true if a later batch was acknowledged. That does not prove that this one is stored, because a log that is
-  /// new, or has forgotten the producer, accepts any sequence.
-  [[nodiscard]] static bool isOvertaken(const PartitionSequences& partition, const Batch& batch) noexcept;
   /// Returns true if OutOfOrderSequenceNumber for this part means that the leader has the whole batch, unless it
   /// has lost records: every earlier sequence was acknowledged, and yet it expects another one.
   [[nodiscard]] static bool isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept;
