@@ -179,8 +179,8 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
   const std::size_t limit = std::min(settings_.maxPollRecords, options.maxRecords);
   bool freed = false;
   Error error;
-  bool hasStoppedInEntry = false;
-  while (out.count < limit && !error && !hasStoppedInEntry) {
+  bool hasEnough = false;
+  while (out.count < limit && !error && !hasEnough) {
     {
       const MutexLock lock(shared_.mutex);
       fetched = pickFetched(freed);
@@ -202,9 +202,10 @@ Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::Pol
       const MutexLock lock(shared_.mutex);
       const std::uint64_t newBytes = taken.bytesTaken() - bytes;
       fetched = nullptr;
-      const bool hasMore = !taken.drained();
+      // Taking all that was put back would make room for more fetches, each time that it is put back again.
+      const bool isLastEntry = !taken.drained() || (taken.wasRewound() && out.count > count);
       isCurrent = advancePosition(taken, /*keepsDrained=*/options.onlyTakes, freed);
-      hasStoppedInEntry = isCurrent && hasMore && status;
+      hasEnough = isCurrent && isLastEntry && status;
       if (isCurrent) {
         shared_.metrics.bytes += newBytes;
         shared_.metrics.records += out.count - count;

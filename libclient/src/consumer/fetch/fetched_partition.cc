@@ -88,6 +88,7 @@ void FetchedPartition::rewind(std::int64_t offset) {
   position_ = offset;
   epoch_.reset();
   drained_ = false;
+  wasRewound_ = true;
   readError_ = {};
 }
 

@@ -85,6 +85,7 @@ class FetchedPartition {
   [[nodiscard]] std::int64_t firstOffset() const noexcept { return firstOffset_; }
   /// Makes take() return the records from `offset` again, if it has passed any of them.
   void rewind(std::int64_t offset);
+  [[nodiscard]] bool wasRewound() const noexcept { return wasRewound_; }
   /// Adds up to `limit` records to `out` as one PartitionRun, which is empty if the position only passed hidden
   /// batches. Returns an error, for the record at position(), only if it added nothing. No more records follow after
   /// damage or once drained. A record that `decoder` rejects is offered again in the next call. Stops at the
@@ -138,6 +139,7 @@ class FetchedPartition {
   };
   std::shared_ptr<const RecordMemory> memory_;
 
+  bool wasRewound_ = false;
   std::int64_t firstOffset_ = 0;
   std::int64_t position_ = 0;
   std::optional<std::int32_t> epoch_;

@@ -39,7 +39,7 @@ struct FetchSettings {
   bool readCommitted = false;                              ///< isolation.level
   std::string rack = {};                                   ///< client.rack
   Duration retryBackoff = std::chrono::milliseconds(100);  ///< retry.backoff.ms
-  Duration metadataMaxAge = std::chrono::minutes(5);  ///< metadata.max.age.ms: how long a preferred replica stays valid
+  Duration metadataMaxAge = std::chrono::minutes(5);       ///< metadata.max.age.ms, for the choice of a replica
 };
 
 /// Plans Fetch requests, with at most one unanswered request per broker. Handles responses in two steps:

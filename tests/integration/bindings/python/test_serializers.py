@@ -136,6 +136,23 @@ def test_a_record_that_waits_for_a_lookup_stays_first(kafka, member, read):
     assert sorted(seen) == [b"%d %d" % (turn, number) for turn in (1, 3) for number in range(8)]
 
 
+def test_polls_during_an_outage_do_not_fetch_more_and_more(kafka, member):
+    def deserialize(data):
+        raise errors.RegistryUnavailableError()
+
+    kafka.create_topic("large")
+    with klamm.Producer(kafka.client_config() | {"batch.size": 0}) as producer:
+        for _ in range(100):
+            producer.send("large", bytes(2000))
+    member |= {"max.partition.fetch.bytes": 1000}
+    with klamm.Consumer(member, ["large"], value_deserializer=deserialize) as consumer:
+        for _ in range(50):
+            with pytest.raises(errors.RegistryUnavailableError):
+                consumer.poll()
+            fetches = len(kafka.requests("Fetch"))  # this round trip also leaves time for a Fetch
+    assert 0 < fetches < 10
+
+
 @pytest.mark.parametrize("read", [klamm.Consumer.poll, klamm.Consumer.records])
 def test_fetched_records_outlast_an_outage_of_the_registry(kafka, member, committed, read):
     def deserialize(data):
