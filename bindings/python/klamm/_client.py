@@ -221,11 +221,11 @@ class Backend(abc.ABC):
 
     async def leave(self, error: BaseException | None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
-        if error is None or isinstance(error, GeneratorExit):  # the application never sees that one
+        if error is None:
             await self.close()
             return
         try:
-            await self.close(None if isinstance(error, (Exception, SystemExit)) else EXIT_TIMEOUT)
+            await self.close(None if isinstance(error, (Exception, SystemExit, GeneratorExit)) else EXIT_TIMEOUT)
         except Exception as failure:
             self._log_failure(failure)
 

@@ -480,3 +480,16 @@ def test_a_generator_that_is_closed_waits_for_its_records(kafka, monkeypatch):
     with contextlib.closing(send()) as sends:
         next(sends)
     assert kafka.values("t") == [b"tea"]
+
+
+def test_a_generator_that_is_closed_does_not_hide_the_exception_of_its_caller(kafka):
+    def send():
+        with klamm.Producer(kafka.client_config()) as producer:
+            producer.send("t", "tea")
+            yield
+
+    kafka.create_topic("t")
+    kafka.fail_requests("Produce", "INVALID_RECORD")
+    with pytest.raises(KeyboardInterrupt), contextlib.closing(send()) as sends:
+        next(sends)
+        raise KeyboardInterrupt
