@@ -101,11 +101,13 @@ Config withoutProducerTuning(Config config) {
   return config;
 }
 
-/// A rebalance removes a silent member after max.poll.interval.ms, even if its session would last longer. The result
-/// leaves time for the next heartbeat, or a healthy member would keep stopping.
+/// A rebalance removes a silent member after max.poll.interval.ms, even if its session would last longer, and may have
+/// begun just after the previous heartbeat. The result leaves time for the next one, or a healthy member would keep
+/// stopping.
 Millis classicSessionTimeout(const Config& consumer) {
   const auto get = [&](auto key) { return consumer.get(key, ClientKind::Consumer); };
-  const Millis rebalanceTimeout = std::max(get(config::maxPollIntervalMs), 2 * get(config::heartbeatIntervalMs));
+  const Millis heartbeat = get(config::heartbeatIntervalMs);
+  const Millis rebalanceTimeout = std::max(get(config::maxPollIntervalMs) - heartbeat, heartbeat + heartbeat / 3);
   return std::min(get(config::sessionTimeoutMs), rebalanceTimeout);
 }
 
