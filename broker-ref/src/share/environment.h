@@ -1,7 +1,6 @@
 #pragma once
 // The parts of a node that share groups use.
 
-#include <algorithm>
 #include <functional>
 #include <memory>
 
@@ -41,8 +40,10 @@ struct Environment {
       done(Result<typename Request::Response>(fail(ErrorCode::LeaderNotAvailable)));
       return;
     }
-    const Millis wait(
-        std::max(config.number("request.timeout.ms"), config.number("share.coordinator.write.timeout.ms")));
+    // A retry may repeat a dead letter, so that waits long. A request for state must leave time for its retry.
+    constexpr bool kIsDeadLetter = Request::kApiKey == protocol::ApiKey::Produce;
+    const Millis wait(kIsDeadLetter ? config.number("request.timeout.ms")
+                                    : config.number("share.coordinator.write.timeout.ms"));
     peers->send(broker, channel, std::move(request), {.timeout = wait + kPeerResponseMargin}, std::move(done));
   }
 };

@@ -55,7 +55,7 @@ class SharePartitionDriver {
 
   /// Returns true if a fetch has anything to read.
   [[nodiscard]] bool hasRecords() { return !failure() && !nextOffsets(1).empty(); }
-  /// Returns the size of the records that a fetch could read.
+  /// Returns the size of the records that a fetch could read, or INT32_MAX if waiting would not make the read larger.
   [[nodiscard]] std::int64_t availableBytes();
   /// Acquires records, and subtracts them from the budget.
   [[nodiscard]] Status fetch(FetchBudget& budget, PartitionResponse& out);

@@ -37,9 +37,10 @@ class ShareSchedule : public Schedule {
     std::int32_t epoch = 0;
   };
 
-  explicit ShareSchedule(const char* maxLag = "3000")
+  explicit ShareSchedule(const char* maxLag = "3000", const char* writeTimeout = "5000")
       : Schedule(Settings{{"group.share.min.record.lock.duration.ms", "1000"},
                           {"replica.lag.time.max.ms", maxLag},
+                          {"share.coordinator.write.timeout.ms", writeTimeout},
                           {"share.coordinator.state.topic.num.partitions", "1"}}) {
     protocol::CreateTopicsRequest request;
     request.topics.push_back(
@@ -245,7 +246,7 @@ TEST_F(CrashWhileArchiving, TheRecordIsArchivedEvenIfItsDeadLetterFails) {
 /// Broker 2 follows the dead letters. The session holds all three records.
 class SlowShare : public ShareSchedule {
  protected:
-  SlowShare() : ShareSchedule(/*maxLag=*/"30000") {
+  explicit SlowShare(const char* writeTimeout = "5000") : ShareSchedule(/*maxLag=*/"30000", writeTimeout) {
     controller().controller.alterPartitionReassignments({5000, true, {{kDeadLetters, {{0, Ids{1, 2}}}}}},
                                                         [](const auto&) {});
     configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
@@ -275,7 +276,21 @@ TEST_F(SlowShare, ADeadLetterIsRetriedAfterARequestThatGetsNoResponse) {
   EXPECT_EQ(letters(), 1);
 }
 
-TEST_F(SlowShare, AnAcknowledgementWaitsForADistantCoordinator) {
+TEST_F(SlowShare, AStateWriteIsRetriedAfterARequestThatGetsNoResponse) {
+  const auto result = startAcknowledging(session, 0, {kAccept});
+  awaitHeld(ApiKey::WriteShareGroupState, /*isResponse=*/false);
+  cluster.network.hold([now = cluster.scheduler.now()](const auto& message) {
+    return message.api == ApiKey::WriteShareGroupState && message.sent <= now;
+  });
+  EXPECT_EQ(result(), ErrorCode::None);
+}
+
+class SlowShareWithLongTimeout : public SlowShare {
+ protected:
+  SlowShareWithLongTimeout() : SlowShare(/*writeTimeout=*/"30000") {}
+};
+
+TEST_F(SlowShareWithLongTimeout, AnAcknowledgementWaitsForADistantCoordinator) {
   delayResponses(2, 3, 8s);
   EXPECT_EQ(startAcknowledging(session, 0, {kAccept})(), ErrorCode::None);
 }
