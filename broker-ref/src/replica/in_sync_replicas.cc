@@ -6,6 +6,12 @@
 #include "image/cluster_image.h"
 
 namespace klamm::broker {
+namespace {
+
+/// How long DeleteRecords waits for the next fetch of a follower outside the ISR.
+constexpr Millis kActiveWindow{3'000};
+
+}  // namespace
 
 using image::contains;
 
@@ -50,11 +56,10 @@ bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd,
   follower->last = fetch;
   follower->leaderEndAtLastFetch = leaderEnd;
   if (follower->state == State::InSync || follower->state == State::Proposed) return false;
-  if (!fetch.mayJoin) {
+  if (!fetch.mayJoin || isStuck) {  // a follower that cannot write must not hold back the high watermark
     kFollowerStates.move(follower->state, State::Lagging);
     return false;
   }
-  if (isStuck) return false;  // Two followers that cannot write would take turns holding back the high watermark.
   if (keepsUp) kFollowerStates.move(follower->state, State::CatchingUp);
   if (proposal_) return false;
   if (fetch.offset < requiredEnd) return false;
@@ -83,7 +88,7 @@ bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration
   std::vector<std::int32_t> lagging;
   for (Follower& follower : followers_) {
     const bool isFenced = !contains(liveBrokers, follower.last.broker);
-    if (follower.activeAt && (isFenced || now - *follower.activeAt > maxLag)) follower.activeAt.reset();
+    if (follower.activeAt && (isFenced || now - *follower.activeAt > kActiveWindow)) follower.activeAt.reset();
     const Duration lag = now - follower.caughtUpAt;
     if (follower.state == State::CatchingUp && (isFenced || lag > maxLag))
       kFollowerStates.move(follower.state, State::Lagging);

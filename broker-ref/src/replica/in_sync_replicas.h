@@ -32,7 +32,7 @@ enum class FollowerState : std::uint8_t {
 ///
 ///     Lagging                       -> CatchingUp  it has all that the leader had at its previous fetch
 ///     Lagging, CatchingUp           -> Proposed    it has all committed records
-///     CatchingUp, Proposed          -> Lagging     it lags or is fenced, or the controller left the ISR unchanged
+///     CatchingUp, Proposed          -> Lagging     it lags, is stuck or fenced, or the controller left the ISR unchanged
 ///     Lagging, CatchingUp, Proposed -> InSync      the metadata lists it in the ISR
 inline constexpr StateTable<FollowerState, 4> kFollowerStates(
     "Follower",
@@ -70,7 +70,7 @@ class InSyncReplicas {
   /// Records that a follower was still at the log end, `offset`, in a fetch at `time` that skipped this partition.
   void onSkippedFetch(std::int32_t broker, std::int64_t offset, TimePoint time) noexcept;
   /// Proposes to drop the followers that have lagged for longer than `maxLag`. Returns false if there are none.
-  /// Also stops waiting for followers outside the ISR that have lagged that long, or are fenced.
+  /// The high watermark also stops waiting for followers outside the ISR that have lagged that long, or are fenced.
   [[nodiscard]] bool dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag,
                                  const std::vector<std::int32_t>& liveBrokers);
   /// Call when the controller rejects the proposal.
@@ -87,7 +87,7 @@ class InSyncReplicas {
   [[nodiscard]] bool hasFetchedAfter(TimePoint time) const noexcept;
   /// Returns the offset of a follower's last fetch, or -1 if it has not fetched from this leader.
   [[nodiscard]] std::int64_t fetchOffsetOf(std::int32_t broker) const noexcept;
-  /// Returns the lowest log start offset among the ISR and the followers that are still fetching. If
+  /// Returns the lowest log start offset among the ISR and the followers that have fetched in the last 3 seconds. If
   /// DeleteRecords did not wait for the latter, a series of calls could keep them from ever catching up.
   [[nodiscard]] std::int64_t lowWatermark(std::int64_t leaderStart) const noexcept;
   /// Returns the in-sync follower among `brokers` that has `offset` and is furthest ahead, or -1.

@@ -52,6 +52,24 @@ TEST_F(BusyPartition, TheHighWatermarkWaitsForAFollowerOutsideTheIsrOnlyWhileItK
   EXPECT_EQ(replicas_.replicatedEnd(end_), end_);
 }
 
+TEST_F(BusyPartition, TheHighWatermarkDoesNotWaitForAFollowerOutsideTheIsrThatCannotWrite) {
+  replicas_.assign({1, 2}, {1}, now_);
+  for (int i = 0; i < 2; ++i) round(0);
+  ASSERT_EQ(replicas_.replicatedEnd(end_), end_ - 10);
+  round(10);  // the same offset again
+  EXPECT_EQ(replicas_.replicatedEnd(end_), end_);
+}
+
+TEST_F(BusyPartition, ADeletionWaitsOnlyBrieflyForAStalledFollowerOutsideTheIsr) {
+  constexpr Millis kMaxLag{30'000};
+  replicas_.assign({1, 2}, {1}, now_);
+  replicas_.noteActive(2, now_);
+  (void)replicas_.dropLagging(end_, now_ + Millis(2'500), kMaxLag, /*liveBrokers=*/{1, 2});
+  EXPECT_EQ(replicas_.lowWatermark(/*leaderStart=*/5), 0);
+  (void)replicas_.dropLagging(end_, now_ + Millis(3'500), kMaxLag, /*liveBrokers=*/{1, 2});
+  EXPECT_EQ(replicas_.lowWatermark(/*leaderStart=*/5), 5);
+}
+
 TEST(FollowerStates, MatchTheChart) {
   EXPECT_TRUE(klamm::test::chartMatches(kFollowerStates, "broker-ref/src/replica/in_sync_replicas.h"));
 }
