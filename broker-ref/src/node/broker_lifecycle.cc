@@ -145,8 +145,8 @@ void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) 
     (local_.*local)(std::move(request), onResult);
     return;
   }
-  // Half a session leaves time for another heartbeat on a new connection.
-  const auto timeout = std::max<Duration>(options_.sessionTimeout / 2, kShortestTimeout);
+  // Half of the remaining session leaves time for another heartbeat on a new connection.
+  const auto timeout = std::max<Duration>((options_.sessionTimeout - options_.interval) / 2, kShortestTimeout);
   channel_.send(leader, client::Channel::Coordinator, std::move(request), {.timeout = timeout}, onResult);
 }
 

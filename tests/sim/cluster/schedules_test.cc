@@ -430,5 +430,18 @@ TEST_F(SlowLink, ABrokerRegisters) {
   EXPECT_TRUE(cluster.await([this] { return cluster.serves(1); }, 10s));
 }
 
+class RareHeartbeats : public Schedule {
+ protected:
+  RareHeartbeats() : Schedule(Settings{{"broker.heartbeat.interval.ms", "5000"}}) {}
+};
+
+TEST_F(RareHeartbeats, ALostHeartbeatIsRetriedWithinTheSession) {
+  cluster.pass(1s);
+  cluster.network.hold([until = cluster.scheduler.now() + 5s](const auto& message) {
+    return message.api == ApiKey::BrokerHeartbeat && message.from == 1 && message.sent <= until;
+  });
+  EXPECT_FALSE(cluster.await([this] { return cluster.image()->brokers().at(1).fenced; }, 15s));
+}
+
 }  // namespace
 }  // namespace klamm::cluster_sim
