@@ -81,7 +81,7 @@ using Protocols = std::map<std::string, std::string>;
                              "offset", "producer.", "replica", "transaction"});
 }
 
-/// Only the active controller reads these keys from its file.
+/// Only the active controller applies these keys. A broker merely times its heartbeats by its own session timeout.
 [[nodiscard]] bool isForControllers(std::string_view key) noexcept {
   constexpr std::string_view kKeys[] = {"auto.leader.rebalance.enable",
                                         "broker.session.timeout.ms",
