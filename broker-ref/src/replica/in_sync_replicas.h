@@ -32,7 +32,7 @@ enum class FollowerState : std::uint8_t {
 ///
 ///     Lagging                       -> CatchingUp  it has all that the leader had at its previous fetch
 ///     Lagging, CatchingUp           -> Proposed    it has all committed records
-///     CatchingUp, Proposed          -> Lagging     it lags, is stuck or fenced, or the controller left the ISR unchanged
+///     CatchingUp, Proposed          -> Lagging     it lags, is stuck or fenced, or the ISR was left unchanged
 ///     Lagging, CatchingUp, Proposed -> InSync      the metadata lists it in the ISR
 inline constexpr StateTable<FollowerState, 4> kFollowerStates(
     "Follower",
