@@ -21,16 +21,20 @@
 #include "common/server_config.h"
 #include "config/file_check.h"
 #include "config/local_cluster.h"
+#include "net/held_port.h"
 #include "net/transport.h"
 
 namespace klamm::tools {
 namespace {
 
+/// The port stays bound until this process ends, so that the system does not hand it out again meanwhile.
 int portForNode(const ClusterLayout& layout) {
-  const auto port = net::holdPortForChild();
-  if (!port) throw ToolError("there is no free port: " + port.error().context());
-  const bool isForClients = *port >= layout.firstPort && *port < layout.firstPort + layout.nodes;
-  return isForClients ? portForNode(layout) : *port;
+  static std::vector<std::unique_ptr<net::HeldPort>> held;
+  auto opened = net::HeldPort::open();
+  if (!opened) throw ToolError("there is no free port: " + opened.error().context());
+  const int port = held.emplace_back(*std::move(opened))->number();
+  const bool isForClients = port >= layout.firstPort && port < layout.firstPort + layout.nodes;
+  return isForClients ? portForNode(layout) : port;
 }
 
 /// Throws if a requested port is in use. Once it is in the nodes' files, it cannot be changed.

@@ -44,9 +44,7 @@ Result<std::unique_ptr<HeldPort>> HeldPort::open() {
   return fail(ErrorCode::IoFailed, fmt::format("cannot get a free port: {}", std::strerror(error)));
 }
 
-HeldPort::~HeldPort() {
-  if (!isKept_) ::close(socket_);
-}
+HeldPort::~HeldPort() { ::close(socket_); }
 
 std::uint16_t HeldPort::number() const { return SocketAddress::localOf(socket_).toEndpoint().port; }
 

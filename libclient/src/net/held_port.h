@@ -19,14 +19,11 @@ class HeldPort {
   HeldPort& operator=(const HeldPort&) = delete;
 
   [[nodiscard]] std::uint16_t number() const;
-  /// Leaves the port held after this object is gone.
-  void keepUntilExit() noexcept { isKept_ = true; }
 
  private:
   explicit HeldPort(int socket) noexcept : socket_(socket) {}
 
   const int socket_;  ///< bound, but never listening
-  bool isKept_ = false;
 };
 
 }  // namespace klamm::net

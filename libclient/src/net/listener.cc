@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "base/platform/sockets.h"
-#include "net/held_port.h"
 
 namespace klamm::net {
 namespace {
@@ -86,12 +85,6 @@ bool isReserved(int descriptor) {
 }
 
 }  // namespace
-
-Result<std::uint16_t> holdPortForChild() {
-  KLAMM_TRY_ASSIGN(const auto port, HeldPort::open());
-  port->keepUntilExit();
-  return port->number();
-}
 
 Result<std::unique_ptr<Listener>> SocketListener::open(SocketTransport& transport, const Endpoint& at,
                                                        const ListenOptions& options, AcceptHandler accept) {

@@ -178,8 +178,4 @@ class SimulatedNetwork {
 [[nodiscard]] std::unique_ptr<Loop> makeLoop(const Clock& clock = systemClock());
 [[nodiscard]] std::unique_ptr<Transport> makeTransport(Loop& loop, Log log = {});
 
-/// Returns a free port of 127.0.0.1 for another process to listen on. The port stays bound until this process ends, so
-/// that the system does not hand it out again meanwhile.
-[[nodiscard]] Result<std::uint16_t> holdPortForChild();
-
 }  // namespace klamm::net
