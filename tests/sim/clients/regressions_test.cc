@@ -911,6 +911,29 @@ TEST_F(ClientCases, NoHandlerStartsAfterTheMachineHasSleptUntilAHeartbeatSucceed
   });
 }
 
+TEST_F(ClientCases, NoHandlerStartsWhileARebalanceMayHaveTimedOut) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    for (int i = 0; i < 2; ++i) fill("t");
+    ParallelConsumer<std::string, std::string> consumer(
+        readerConfig({{"group.id", "g"}, {"max.poll.interval.ms", "5000"}, {"session.timeout.ms", "45000"}}),
+        {.ordering = Ordering::Partition});
+    std::vector<TimePoint> starts;
+    consumer.run({"t"}, [&](const ConsumerRecord<std::string, std::string>& record) {
+      starts.push_back(world_.now());
+      if (record.offset == 1) {
+        consumer.stop();
+        return;
+      }
+      cluster_->broker(1).link().cut();
+      world_.in(10s, [&] { cluster_->broker(1).link().heal(); });
+      world_.sleep(6s);
+    });
+    EXPECT_GE(starts.at(1) - starts.at(0), 10s);
+  });
+}
+
 TEST_F(ClientCases, ASendOutlastsAnUnexpectedErrorInItsTopicsMetadata) {
   start();
   cluster_->createTopic("t", 1);

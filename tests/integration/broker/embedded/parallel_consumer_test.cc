@@ -201,28 +201,6 @@ TEST_F(ParallelRun, NoHandlerStartsWhileTheSessionMayHaveExpired) {
   });
 }
 
-TEST_F(ParallelRun, NoHandlerStartsWhileARebalanceMayHaveTimedOut) {
-  send("second");
-  Parallel consumer(config.set("heartbeat.interval.ms", 50).set("max.poll.interval.ms", 2000));
-  std::atomic<bool> isHealed = false;
-  std::jthread healer;
-  consumer.run({"jobs"}, [&](const auto& record) {
-    if (record.value == "second") {
-      EXPECT_TRUE(isHealed);
-      consumer.stop();
-    }
-    if (healer.joinable()) return;
-    cluster.holdRequests("Heartbeat");
-    cluster.awaitHeld("Heartbeat");
-    std::this_thread::sleep_for(2s);
-    healer = std::jthread([&] {
-      std::this_thread::sleep_for(200ms);
-      isHealed = true;
-      cluster.heal();
-    });
-  });
-}
-
 TEST_F(ParallelRun, ARefusedOffsetDoesNotStopTheOtherPartitions) {
   cluster.createTopic("gone");
   cluster.produce("gone", {"last"});
