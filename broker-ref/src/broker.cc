@@ -88,7 +88,6 @@ struct Broker::Components {
         disk(log::makeSystemDisk(options.durable)),
         loop(net::makeLoop()),
         transport(net::makeTransport(*loop, options.log)),
-        worker(makeWorker()),
         compute(makeWorker()),
         quorumWorker(makeWorker()),
         log(server::limitLines(options.log, loop->clock())) {
@@ -102,16 +101,19 @@ struct Broker::Components {
     return std::make_unique<ThreadExecutor>([this](ThreadExecutor::Task task) { (void)loop->post(std::move(task)); });
   }
 
-  [[nodiscard]] Executor& cleanerAt(std::size_t index) {
-    while (cleaners.size() <= index) cleaners.push_back(makeWorker());
-    return *cleaners[index];
+  /// Returns a function that looks up a worker in `pool`, which grows as needed.
+  [[nodiscard]] std::function<Executor&(std::size_t)> workersOf(std::vector<std::unique_ptr<Executor>>& pool) {
+    return [this, &pool](std::size_t index) -> Executor& {
+      while (pool.size() <= index) pool.push_back(makeWorker());
+      return *pool[index];
+    };
   }
   /// Finishes the queued jobs. The worker threads must end before the node is destroyed.
   void endWorkers() {
     cleaners.clear();
     compute.reset();
     quorumWorker.reset();
-    worker.reset();
+    diskWorkers.clear();
   }
 
   const BrokerOptions& options;
@@ -119,7 +121,7 @@ struct Broker::Components {
   std::unique_ptr<log::Disk> disk;
   std::unique_ptr<net::Loop> loop;
   std::unique_ptr<net::Transport> transport;
-  std::unique_ptr<Executor> worker;
+  std::vector<std::unique_ptr<Executor>> diskWorkers;
   std::unique_ptr<Executor> compute;  ///< for CPU-heavy work
   std::unique_ptr<Executor> quorumWorker;
   std::vector<std::unique_ptr<Executor>> cleaners;
@@ -275,12 +277,12 @@ Status Broker::run(const std::string& voters) {
       components.node,
       Node::start({.config = options_.config,
                    .disk = *components.disk,
-                   .worker = *components.worker,
+                   .worker = *components.compute,
                    .loop = *components.loop,
                    .random = systemRandom(),
-                   .compute = components.compute.get(),
                    .quorumWorker = hasPeers ? components.quorumWorker.get() : nullptr,
-                   .cleanerAt = std::bind_front(&Components::cleanerAt, &components),
+                   .diskWorkerAt = components.workersOf(components.diskWorkers),
+                   .cleanerAt = components.workersOf(components.cleaners),
                    .log = components.log,
                    .endpoints = endpointsOf(components.server.get(), /*needsHosts=*/false),
                    .defaultHosts = std::move(hosts),

@@ -32,23 +32,16 @@ constexpr const char* kReplacedOffsets = "/.klamm_replaced";
 
 }  // namespace
 
-/// Checkpoints that wait to be written.
+/// The checkpoints of one log directory that wait to be written.
 struct Checkpointer::Contents {
   std::map<std::string, OffsetCheckpoint> files = {};    ///< by path; only those that differ from what is on the disk
   std::map<TopicPartition, std::uint64_t> without = {};  ///< removed partitions that these checkpoints omit
   std::map<TopicPartition, std::int64_t> starts = {};    ///< log starts; once saved, earlier segments can be dropped
   std::uint64_t number = 0;                              ///< sequence number; a later set may already be queued
-  std::map<std::string, Error> failures = {};            ///< by log directory
 
-  /// Returns the first failure. A full log directory does not keep the others from being written.
-  [[nodiscard]] Status write(Disk& disk) {
-    for (const auto& [path, rows] : files) {
-      const std::string directory = path.substr(0, path.rfind('/'));
-      if (failures.contains(directory)) continue;
-      if (const Status saved = disk.replace(path, asBytes(std::string_view(rows.text()))); !saved)
-        failures.emplace(directory, saved.error());
-    }
-    return failures.empty() ? Status() : fail(failures.begin()->second);
+  [[nodiscard]] Status write(Disk& disk) const {
+    for (const auto& [path, rows] : files) KLAMM_TRY(disk.replace(path, asBytes(std::string_view(rows.text()))));
+    return {};
   }
 };
 
@@ -97,7 +90,7 @@ void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& liste
       }
       directory.cleanEpoch = -1;  // the partition directory was removed externally
       if (partition->topic == kMetadataLogTopic) continue;
-      noteRemoved(*partition);
+      noteRemoved(directory, *partition);
       if (!directory.cleanShutdown) continue;
       Orphan& orphan = orphans_.try_emplace(*partition, Orphan{&directory}).first->second;
       orphan.offsets.*field = offset;
@@ -135,23 +128,38 @@ void Checkpointer::readCleanerOffsets(LogDirectory& directory) {
     if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end())
       found->second.cleanedUpTo = offset;
     else
-      noteRemoved(*partition);
+      noteRemoved(directory, *partition);
   }
 }
 
-Checkpointer::Contents Checkpointer::collect() {
-  ++collected_;
-  Contents all{.without = stale_, .number = collected_};
-  for (LogDirectory& directory : directories_.all())
-    if (directory.online) collect(directory, all);
-  std::erase_if(all.files, [this](const auto& item) {  // an idle broker writes nothing
-    const auto saved = saved_.find(item.first);
-    return saved != saved_.end() && saved->second == item.second;
+void Checkpointer::noteRemoved(const LogDirectory& directory, const TopicPartition& partition) {
+  ++removals_;
+  files_[&directory].stale[partition] = removals_;
+}
+
+bool Checkpointer::isStale(const TopicPartition& partition) const {
+  return std::ranges::any_of(files_, [&](const auto& item) { return item.second.stale.contains(partition); });
+}
+
+bool Checkpointer::hasStaleEntries(const LogDirectory& directory) const {
+  const auto found = files_.find(&directory);
+  return found != files_.end() && !found->second.stale.empty();
+}
+
+Checkpointer::Contents Checkpointer::collect(LogDirectory& directory) {
+  Files& files = files_[&directory];
+  ++files.collected;
+  Contents all{.without = files.stale, .number = files.collected};
+  if (directory.online) collectOffsets(directory, all);
+  std::erase_if(all.files, [&](const auto& item) {  // an idle broker writes nothing
+    const auto saved = files.saved.find(item.first);
+    return saved != files.saved.end() && saved->second == item.second;
   });
+  for (const auto& [path, rows] : all.files) files.saved.erase(path);  // unknown until the write completes
   return all;
 }
 
-void Checkpointer::collect(LogDirectory& directory, Contents& all) {
+void Checkpointer::collectOffsets(LogDirectory& directory, Contents& all) {
   OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks, cleanerOffsets, deletionOffsets, replacedOffsets;
   if (&directory == &directories_.metadata()) {
     // Records past the high watermark may be truncated and replaced by unsynced ones.
@@ -198,44 +206,65 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
 }
 
 Status Checkpointer::saveNow() {
-  Contents contents = collect();
-  KLAMM_TRY(contents.write(disk_));
-  noteSaved(contents);
-  return {};
+  Status first;
+  for (LogDirectory& directory : directories_.all()) {
+    const Contents contents = collect(directory);
+    const Status saved = contents.write(disk_);
+    if (saved) noteSaved(directory, contents);
+    if (first) first = saved;
+  }
+  return first;
 }
 
-void Checkpointer::save(Executor& worker, Done done) {
+void Checkpointer::save(const Filter& isChosen, Done done) {
+  struct Countdown {
+    std::size_t left;
+    Done done;
+  };
+  const auto countdown = std::make_shared<Countdown>(Countdown{directories_.all().size(), std::move(done)});
+  const auto finishOne = [countdown] {
+    --countdown->left;
+    if (countdown->left == 0 && countdown->done) countdown->done();
+  };
+  for (LogDirectory& directory : directories_.all()) {
+    if (isChosen(directory))
+      saveDirectory(directory, finishOne);
+    else
+      finishOne();
+  }
+}
+
+void Checkpointer::saveDirectory(LogDirectory& directory, Done done) {
   struct PendingSave {
     Contents contents;
     Done done;
   };
-  const auto pending = std::make_shared<PendingSave>(PendingSave{collect(), std::move(done)});
-  const auto finish = [this, pending](const Status& saved) {
+  const auto pending = std::make_shared<PendingSave>(PendingSave{collect(directory), std::move(done)});
+  const auto finish = [this, &directory, pending](const Status& saved) {
     if (saved)
-      noteSaved(pending->contents);
+      noteSaved(directory, pending->contents);
     else
       log_.warn("{}", saved.error().context());
-    for (LogDirectory& directory : directories_.all())
-      directory.checkpointFailure = pending->contents.failures[directory.path];
+    directory.checkpointFailure = saved ? Error() : saved.error();
     dropHiddenSegments(pending->contents);
-    if (pending->done) pending->done();
+    pending->done();
   };
   if (pending->contents.files.empty()) {
     finish(Status());
     return;
   }
-  for (const auto& [path, rows] : pending->contents.files) saved_.erase(path);  // unknown until the write completes
-  worker.run([pending, disk = &disk_] { return pending->contents.write(*disk); }, lifetime_.guard(finish));
+  directory.worker->run([pending, disk = &disk_] { return pending->contents.write(*disk); }, lifetime_.guard(finish));
 }
 
-void Checkpointer::noteSaved(const Contents& contents) {
-  if (contents.number == collected_)
-    for (const auto& [path, rows] : contents.files) saved_[path] = rows;
+void Checkpointer::noteSaved(const LogDirectory& directory, const Contents& contents) {
+  Files& files = files_[&directory];
+  if (contents.number == files.collected)
+    for (const auto& [path, rows] : contents.files) files.saved[path] = rows;
   for (const auto& [partition, removal] : contents.without) {
-    const auto found = stale_.find(partition);
-    if (found == stale_.end()) continue;
+    const auto found = files.stale.find(partition);
+    if (found == files.stale.end()) continue;
     KLAMM_CHECK(found->second >= removal);  // only a later removal may keep the entry stale
-    if (found->second == removal) stale_.erase(found);
+    if (found->second == removal) files.stale.erase(found);
   }
 }
 

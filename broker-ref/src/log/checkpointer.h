@@ -2,6 +2,7 @@
 // Keeps each log directory's checkpoints of recovery points, log start offsets, high watermarks and compaction.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -10,7 +11,6 @@
 #include "base/lifetime.h"
 #include "log/checkpoint.h"
 #include "log/open_logs.h"
-#include "work/executor.h"
 
 namespace klamm::broker::log {
 
@@ -21,6 +21,7 @@ namespace klamm::broker::log {
 class Checkpointer {
  public:
   using Done = InlineFunction<void(), 64>;
+  using Filter = std::function<bool(const LogDirectory&)>;
 
   /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
   Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log);
@@ -33,15 +34,15 @@ class Checkpointer {
   /// Returns the metadata log's offsets as they were at startup, even if that log is gone.
   [[nodiscard]] CheckpointedOffsets metadataOffsets() const noexcept { return metadataOffsets_; }
 
-  /// Marks the partition's entries as stale until the next save.
-  void noteRemoved(const TopicPartition& partition) { stale_[partition] = ++removals_; }
-  [[nodiscard]] bool isStale(const TopicPartition& partition) const { return stale_.contains(partition); }
-  [[nodiscard]] bool hasStaleEntries() const noexcept { return !stale_.empty(); }
+  /// Marks the partition's entries as stale until the directory's next save.
+  void noteRemoved(const LogDirectory& directory, const TopicPartition& partition);
+  [[nodiscard]] bool isStale(const TopicPartition& partition) const;
+  [[nodiscard]] bool hasStaleEntries(const LogDirectory& directory) const;
 
-  /// Writes the changed checkpoints on the worker, then drops the segments below the saved log start offsets. Calls
-  /// `done` on this thread, even after a failure; see LogDirectory::checkpointFailure.
-  void save(Executor& worker, Done done);
-  /// Writes the changed checkpoints on this thread.
+  /// Writes the changed checkpoints of the chosen directories on their workers, then drops the segments below the saved
+  /// log start offsets. Calls `done` on this thread, even after a failure; see LogDirectory::checkpointFailure.
+  void save(const Filter& isChosen, Done done);
+  /// Writes the changed checkpoints of every directory on this thread. Returns the first failure.
   [[nodiscard]] Status saveNow();
 
  private:
@@ -51,14 +52,23 @@ class Checkpointer {
     const LogDirectory* directory = nullptr;
     CheckpointedOffsets offsets = {};
   };
+  /// What is known about the checkpoint files of a log directory.
+  struct Files {
+    /// Removed partitions that the files may still list. Each has a removal number, because a name can be created and
+    /// removed again while the files are being written.
+    std::map<TopicPartition, std::uint64_t> stale;
+    std::uint64_t collected = 0;                    ///< the number of calls to collect()
+    std::map<std::string, OffsetCheckpoint> saved;  ///< by path, as they are on the disk
+  };
 
   void read(LogDirectory& directory, std::set<TopicPartition>& listed);
   void readCleanerOffsets(LogDirectory& directory);
   void readHistories(LogDirectory& directory);
   void adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets);
-  [[nodiscard]] Contents collect();
-  void collect(LogDirectory& directory, Contents& all);
-  void noteSaved(const Contents& contents);
+  [[nodiscard]] Contents collect(LogDirectory& directory);
+  void collectOffsets(LogDirectory& directory, Contents& all);
+  void saveDirectory(LogDirectory& directory, Done done);
+  void noteSaved(const LogDirectory& directory, const Contents& contents);
   void dropHiddenSegments(const Contents& contents);
 
   Disk& disk_;
@@ -68,12 +78,8 @@ class Checkpointer {
   const PartitionLog* metadataLog_ = nullptr;
   CheckpointedOffsets metadataOffsets_;
   std::map<TopicPartition, Orphan> orphans_;  ///< only exact ones, which were written at a clean shutdown
-  /// Removed partitions that the checkpoints on disk may still list. Each has a removal number, because a name can be
-  /// created and removed again while the checkpoints are being written.
-  std::map<TopicPartition, std::uint64_t> stale_;
+  std::map<const LogDirectory*, Files> files_;
   std::uint64_t removals_ = 0;
-  std::uint64_t collected_ = 0;                    ///< the number of calls to collect()
-  std::map<std::string, OffsetCheckpoint> saved_;  ///< checkpoints by path, as they are on the disk
   Lifetime lifetime_;
 };
 

@@ -40,7 +40,7 @@ Status DirectorySet::add(const std::string& path, bool holdsPartitions) {
   KLAMM_TRY_ASSIGN(const auto entries, disk.list(path));
   for (const DirectoryEntry& entry : entries) {
     if (!entry.isDirectory) continue;
-    if (isDeleted(entry.name)) leftovers_.push_back(path + "/" + entry.name);
+    if (isDeleted(entry.name)) directory.leftovers.push_back(path + "/" + entry.name);
     const auto partition = partitionOfDirectory(entry.name);
     if (!partition) continue;
     if (!options_.acceptsDuplicates) KLAMM_TRY(checkUnique(directory, *partition));

@@ -14,6 +14,7 @@
 #include "base/uuid.h"
 #include "log/cleaning_plan.h"
 #include "log/disk.h"
+#include "work/executor.h"
 
 namespace klamm::broker::log {
 
@@ -41,7 +42,10 @@ struct LogDirectory {
   bool needsRecovery = false;         ///< one of its logs could not be opened or closed
   bool hasCleanerCheckpoint = false;  ///< the file is written only once a log here has been compacted
   Error checkpointFailure = {};       ///< why the last Checkpointer::save() failed here, if it did
+  /// Runs its slow I/O in order. Each directory has its own, so that a sync that hangs holds up no other disk.
+  Executor* worker = nullptr;
   std::unique_ptr<DirectoryLock> lock = {};
+  std::vector<std::string> leftovers = {};                        ///< "-delete" directories that wait to be removed
   std::map<TopicPartition, CheckpointedOffsets> partitions = {};  ///< those that have a partition directory here
 
   [[nodiscard]] std::string pathOf(const TopicPartition& partition) const { return path + "/" + partition.toString(); }
@@ -66,8 +70,6 @@ class DirectorySet {
   [[nodiscard]] const std::vector<LogDirectory>& all() const noexcept { return directories_; }
   [[nodiscard]] LogDirectory& metadata() noexcept { return directories_[metadata_]; }
   [[nodiscard]] const LogDirectory& metadata() const noexcept { return directories_[metadata_]; }
-  /// Returns the "-delete" directories that open() found, once.
-  [[nodiscard]] std::vector<std::string> takeLeftovers() noexcept { return std::move(leftovers_); }
 
   // --- placement -----------------------------------------------------------------------------------------------------
   /// Returns the log directory that holds the partition, or null. See LogManager::findDirectory().
@@ -106,7 +108,6 @@ class DirectorySet {
   Options options_;
   std::vector<LogDirectory> directories_;
   std::size_t metadata_ = 0;
-  std::vector<std::string> leftovers_;
   std::map<TopicPartition, Uuid> lost_;
   std::string savedLost_;  ///< the list on the disk
 };

@@ -11,21 +11,22 @@ constexpr std::size_t kLogsPerFlush = 500;
 
 }  // namespace
 
-void LogFlusher::startPass(Executor& worker) {
-  if (!isFlushing_ && !logs_.empty()) flushFrom(logs_.begin()->first, worker);
+void LogFlusher::startPass(const LogDirectory& directory) {
+  if (!flushing_.contains(&directory) && !logs_.empty()) flushFrom(logs_.begin()->first, directory);
 }
 
-void LogFlusher::removeDeletedFiles(OpenLog& open, std::int64_t nowMillis, Executor& worker) {
+void LogFlusher::removeDeletedFiles(OpenLog& open, std::int64_t nowMillis) {
   auto& files = open.deletedFiles;
   for (std::string& file : open.log->takeDeletedFiles()) files.push_back({nowMillis, std::move(file)});
   if (!open.directory->online) return;
+  Executor& worker = *open.directory->worker;
   auto due = files.begin();
   for (; due != files.end() && nowMillis - due->sinceMillis >= open.log->config().fileDeleteDelayMs; ++due)
     worker.run([disk = &disk_, file = std::move(due->path)] { return disk->remove(file); }, [](const Status&) {});
   files.erase(files.begin(), due);
 }
 
-void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
+void LogFlusher::flushFrom(const TopicPartition& first, const LogDirectory& directory) {
   struct Flush {
     std::vector<TopicPartition> partitions;
     std::vector<FlushJob> jobs;
@@ -36,6 +37,7 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
   const std::int64_t now = std::chrono::duration_cast<Millis>(clock_->now().time_since_epoch()).count();
   std::size_t visited = 0;
   for (auto place = logs_.lower_bound(first); place != logs_.end(); ++place) {
+    if (place->second.directory != &directory) continue;
     ++visited;
     if (visited > kLogsPerFlush) {
       flush->next = place->first;
@@ -43,7 +45,7 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
     }
     PartitionLog& log = *place->second.log;
     log.expireProducers(now);
-    removeDeletedFiles(place->second, now, worker);
+    removeDeletedFiles(place->second, now);
     if (log.logStartOffset() == log.logEndOffset()) (void)log.roll(clock_->wallMillis());  // the next pass retries
     auto job = log.prepareFlush(FlushScope::RolledSegments);
     if (!job) continue;
@@ -51,19 +53,19 @@ void LogFlusher::flushFrom(const TopicPartition& first, Executor& worker) {
     flush->jobs.push_back(*std::move(job));
   }
   if (flush->jobs.empty() && !flush->next) return;
-  isFlushing_ = true;
-  const auto finish = [this, flush, &worker](const Status& synced) {
-    isFlushing_ = false;
+  flushing_.insert(&directory);
+  const auto finish = [this, flush, &directory](const Status& synced) {
+    flushing_.erase(&directory);
     if (!synced) log_.warn("{}", synced.error().context());
     for (std::size_t i = 0; synced && i < flush->jobs.size(); ++i)
       if (PartitionLog* log = findLog(logs_, flush->partitions[i])) log->onFlushed(flush->jobs[i]);
-    if (flush->next) flushFrom(*flush->next, worker);
+    if (flush->next) flushFrom(*flush->next, directory);
   };
   const auto sync = [flush] {
-    for (FlushJob& job : flush->jobs) job.dropEpochsIfUnwritable();  // one full disk must not hold back the others
+    for (FlushJob& job : flush->jobs) job.dropEpochsIfUnwritable();  // a full disk must not hold back the syncs
     return FlushJob::runAll(flush->jobs);
   };
-  worker.run(sync, lifetime_.guard(finish));
+  directory.worker->run(sync, lifetime_.guard(finish));
 }
 
 Status LogFlusher::closeLogs(const LogDirectory& directory) {

@@ -27,6 +27,7 @@ Result<std::unique_ptr<LogManager>> LogManager::open(const Options& options) {
                                                .acceptsDuplicates = options.acceptsDuplicates};
   KLAMM_TRY_ASSIGN(DirectorySet directories,
                    DirectorySet::open(directoryOptions, options.directories, options.metadataDirectory));
+  for (std::size_t i = 0; i < directories.all().size(); ++i) directories.all()[i].worker = &options.workerAt(i);
   return std::unique_ptr<LogManager>(new LogManager(options, std::move(directories)));
 }
 
@@ -34,7 +35,7 @@ LogManager::LogManager(const Options& options, DirectorySet directories)
     : options_(options),
       directories_(std::move(directories)),
       checkpointer_(*options.disk, directories_, logs_, options.log),
-      remover_(*options.disk, directories_, checkpointer_, options.random, options.log),
+      remover_(*options.disk, checkpointer_, options.random, options.log),
       flusher_(*options.disk, logs_, options.clock, options.log) {}
 
 LogManager::~LogManager() = default;
@@ -42,7 +43,9 @@ LogManager::~LogManager() = default;
 Status LogManager::beginUse() {
   checkpointer_.noteLostPartitions();
   KLAMM_TRY(directories_.markInUse());
-  if (const Status saved = checkpointer_.hasStaleEntries() ? checkpointer_.saveNow() : Status(); !saved)
+  const bool isStale =
+      std::ranges::any_of(directories(), std::bind_front(&Checkpointer::hasStaleEntries, &checkpointer_));
+  if (const Status saved = isStale ? checkpointer_.saveNow() : Status(); !saved)
     options_.log.warn("{}", saved.error().context());
   return {};
 }
@@ -193,27 +196,27 @@ std::vector<TopicPartition> LogManager::duplicatePartitions() {
   return all;
 }
 
-Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
+Status LogManager::remove(const TopicPartition& partition) {
   directories_.lost().erase(partition);
   const auto found = logs_.find(partition);
   LogDirectory* directory = found == logs_.end() ? holderOfUnused(partition) : found->second.directory;
-  if (found == logs_.end()) return directory == nullptr ? Status() : remover_.remove(*directory, partition, worker);
+  if (found == logs_.end()) return directory == nullptr ? Status() : remover_.remove(*directory, partition);
   KLAMM_CHECK(directory->partitions.contains(partition));  // otherwise the checkpoints have omitted an open log
   PartitionLog& log = *found->second.log;
   const Uuid topicId = log.topicId();
   log.takeOffline(Error(ErrorCode::KafkaStorageError, "the topic was deleted"));
   log.abandonDirectory();
   logs_.erase(found);
-  Status removed = remover_.remove(*directory, partition, worker);
+  Status removed = remover_.remove(*directory, partition);
   // Remember the topic only for a directory that is left, or the set would grow with every deletion.
   if (holderOfUnused(partition) != nullptr) remover_.addDeletedTopic(topicId);
   return removed;
 }
 
-Status LogManager::discard(const TopicPartition& partition, Executor& worker) {
+Status LogManager::discard(const TopicPartition& partition) {
   directories_.lost().erase(partition);
   LogDirectory* directory = holderOfUnused(partition);
-  return directory == nullptr ? Status() : remover_.discard(*directory, partition, worker);
+  return directory == nullptr ? Status() : remover_.discard(*directory, partition);
 }
 
 // --- maintenance and failures ----------------------------------------------------------------------------------------
@@ -223,10 +226,24 @@ void LogManager::setMetadataLog(PartitionLog* log) {
   checkpointer_.setMetadataLog(log);
 }
 
-void LogManager::housekeep(Executor& worker) {
-  remover_.removeLeftovers(worker);
-  flusher_.startPass(worker);
-  checkpointer_.save(worker, {});
+void LogManager::saveCheckpoints(Checkpointer::Done done) {
+  checkpointer_.save([](const LogDirectory&) { return true; }, std::move(done));
+}
+
+void LogManager::saveCheckpointsOf(const LogDirectory* directory, Checkpointer::Done done) {
+  checkpointer_.save([directory](const LogDirectory& each) { return &each == directory; }, std::move(done));
+}
+
+void LogManager::saveStaleCheckpoints(Checkpointer::Done done) {
+  checkpointer_.save(std::bind_front(&Checkpointer::hasStaleEntries, &checkpointer_), std::move(done));
+}
+
+void LogManager::housekeep() {
+  for (LogDirectory& directory : directories_.all()) {
+    remover_.removeLeftovers(directory);
+    flusher_.startPass(directory);
+  }
+  saveCheckpoints({});
   if (const Status saved = directories_.saveLost(); !saved) options_.log.warn("{}", saved.error().context());
 }
 

@@ -4,6 +4,7 @@
 #include <klamm/record.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -43,6 +44,8 @@ class LogManager {
     std::string metadataDirectory = {};         ///< holds the metadata log; empty: the first of log.dirs
     const Clock* clock = nullptr;
     Random* random = nullptr;
+    /// Returns LogDirectory::worker for the directory with this index.
+    std::function<Executor&(std::size_t)> workerAt = {};
     Log log = {};
     std::string bootId = {};  ///< identifies this boot of the machine; empty if unknown
     /// If true, a partition may exist in two log directories; the assigned one is used. In a cluster, a replica may
@@ -66,12 +69,12 @@ class LogManager {
                                               const LogConfig& config, const Uuid& assigned = {});
   [[nodiscard]] PartitionLog* find(const TopicPartition& partition) noexcept { return findLog(logs_, partition); }
   /// Renames the partition's directory to its "-delete" name at once; the worker removes it.
-  [[nodiscard]] Status remove(const TopicPartition& partition, Executor& worker);
+  [[nodiscard]] Status remove(const TopicPartition& partition);
   /// Sets the topics known to be deleted, whose partition directories discard() may remove.
   void setDeletedTopics(std::unordered_set<Uuid> topics) { remover_.setDeletedTopics(std::move(topics)); }
   /// Handles a partition directory that is not in the metadata or has the wrong topic id. Removes it if its topic was
   /// deleted. Otherwise renames it to "NAME.<uuid>-stray", as Apache Kafka does.
-  [[nodiscard]] Status discard(const TopicPartition& partition, Executor& worker);
+  [[nodiscard]] Status discard(const TopicPartition& partition);
   /// Returns open partitions that also have a partition directory in another log directory, for discard().
   [[nodiscard]] std::vector<TopicPartition> duplicatePartitions();
   /// Returns all partition directories, open or not. Startup checks them against the metadata.
@@ -104,12 +107,16 @@ class LogManager {
   [[nodiscard]] bool hasStaleCheckpoint(const TopicPartition& partition) const {
     return checkpointer_.isStale(partition);
   }
-  /// Writes the checkpoints on the worker if they changed. Calls `done` on this thread, even after a failure.
-  void saveCheckpoints(Executor& worker, Checkpointer::Done done) { checkpointer_.save(worker, std::move(done)); }
+  /// Writes the checkpoints on the workers if they changed. Calls `done` on this thread, even after a failure.
+  void saveCheckpoints(Checkpointer::Done done);
+  /// Like saveCheckpoints(), but only for this directory, which may be null.
+  void saveCheckpointsOf(const LogDirectory* directory, Checkpointer::Done done);
+  /// Like saveCheckpoints(), but only for the directories that make hasStaleCheckpoint() true.
+  void saveStaleCheckpoints(Checkpointer::Done done);
   /// Writes the checkpoints on this thread. Slow.
   [[nodiscard]] Status saveCheckpointsNow() { return checkpointer_.saveNow(); }
   /// Runs periodic work: syncs segments on the worker, expires producers, removes deleted files and saves checkpoints.
-  void housekeep(Executor& worker);
+  void housekeep();
   /// Stops all I/O in the directory that contains `path`. Returns the partitions that went offline.
   std::vector<TopicPartition> takeOffline(const std::string& path, const Error& reason);
   /// Returns false if the metadata directory or all data directories are offline.

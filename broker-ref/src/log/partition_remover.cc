@@ -2,19 +2,17 @@
 
 #include <fmt/format.h>
 
-#include <set>
 #include <utility>
+#include <vector>
 
 #include "log/log_loader.h"
 
 namespace klamm::broker::log {
 namespace {
 
-[[nodiscard]] Status removeAll(Disk& disk, const std::vector<std::string>& paths) {
+[[nodiscard]] Status removeAll(Disk& disk, const std::string& parent, const std::vector<std::string>& paths) {
   // Sync the renames first, so that a power loss cannot restore a half-deleted directory under its old name.
-  std::set<std::string> above;
-  for (const std::string& path : paths) above.insert(path.substr(0, path.rfind('/')));
-  KLAMM_TRY(disk.sync(std::vector<std::string>(above.begin(), above.end())));
+  KLAMM_TRY(disk.sync({&parent, 1}));
   Status first;
   for (const std::string& path : paths)
     if (const Status removed = disk.removeAll(path); !removed && first) first = removed;
@@ -23,28 +21,22 @@ namespace {
 
 }  // namespace
 
-PartitionRemover::PartitionRemover(Disk& disk, DirectorySet& directories, Checkpointer& checkpointer, Random* random,
-                                   Log log)
-    : disk_(disk),
-      directories_(directories),
-      checkpointer_(checkpointer),
-      random_(random),
-      log_(std::move(log)),
-      leftovers_(directories.takeLeftovers()) {}
+PartitionRemover::PartitionRemover(Disk& disk, Checkpointer& checkpointer, Random* random, Log log)
+    : disk_(disk), checkpointer_(checkpointer), random_(random), log_(std::move(log)) {}
 
-Status PartitionRemover::remove(LogDirectory& directory, const TopicPartition& partition, Executor& worker) {
+Status PartitionRemover::remove(LogDirectory& directory, const TopicPartition& partition) {
   if (directory.online) {  // otherwise the next start finds it
     KLAMM_TRY_ASSIGN(std::string renamed, moveAway(directory, partition, "-delete"));
-    leftovers_.push_back(std::move(renamed));
+    directory.leftovers.push_back(std::move(renamed));
   }
   directory.partitions.erase(partition);
-  removeLeftovers(worker);
+  removeLeftovers(directory);
   return {};
 }
 
-Status PartitionRemover::discard(LogDirectory& directory, const TopicPartition& partition, Executor& worker) {
+Status PartitionRemover::discard(LogDirectory& directory, const TopicPartition& partition) {
   KLAMM_TRY_ASSIGN(const auto topic, storedTopicId(disk_, directory.pathOf(partition)));
-  if (!directory.online || (topic && deletedTopics_.contains(*topic))) return remove(directory, partition, worker);
+  if (!directory.online || (topic && deletedTopics_.contains(*topic))) return remove(directory, partition);
   KLAMM_TRY_ASSIGN(const std::string renamed, moveAway(directory, partition, "-stray"));
   // Keep the partition here until the rename is durable. Otherwise a failure of this log directory plus a power loss
   // could restore the partition directory alongside its successor in another log directory.
@@ -61,26 +53,26 @@ Result<std::string> PartitionRemover::moveAway(const LogDirectory& directory, co
   const Uuid unique = Uuid::random(*random_);
   const std::string ending = fmt::format(".{:016x}{:016x}{}", unique.high, unique.low, suffix);
   std::string target = directory.path + "/" + partition.toString().substr(0, kMaxNameLength - ending.size()) + ending;
-  checkpointer_.noteRemoved(partition);
+  checkpointer_.noteRemoved(directory, partition);
   KLAMM_TRY(disk_.rename(directory.pathOf(partition), target));
   return target;
 }
 
-void PartitionRemover::removeLeftovers(Executor& worker) {
-  for (const LogDirectory& directory : directories_.all())
-    if (!directory.online) std::erase_if(leftovers_, [&](const std::string& path) { return directory.contains(path); });
-  if (leftovers_.empty() || std::exchange(isRemoving_, true)) return;
-  const auto paths = std::make_shared<const std::vector<std::string>>(std::exchange(leftovers_, {}));
-  const auto finish = [this, &worker, paths](const Status& removed) {
-    isRemoving_ = false;
+void PartitionRemover::removeLeftovers(LogDirectory& directory) {
+  if (!directory.online || directory.leftovers.empty() || !removing_.insert(&directory).second) return;
+  const auto paths = std::make_shared<const std::vector<std::string>>(std::exchange(directory.leftovers, {}));
+  const auto finish = [this, &directory, paths](const Status& removed) {
+    removing_.erase(&directory);
     if (removed) {
-      removeLeftovers(worker);  // remove any that were added in the meantime
+      removeLeftovers(directory);  // remove any that were added in the meantime
       return;
     }
     log_.warn("{}", removed.error().context());
-    leftovers_.insert(leftovers_.end(), paths->begin(), paths->end());  // retry at the next housekeeping
+    directory.leftovers.insert(directory.leftovers.end(), paths->begin(),
+                               paths->end());  // retry at the next housekeeping
   };
-  worker.run([disk = &disk_, paths] { return removeAll(*disk, *paths); }, lifetime_.guard(finish));
+  directory.worker->run([disk = &disk_, parent = directory.path, paths] { return removeAll(*disk, parent, *paths); },
+                        lifetime_.guard(finish));
 }
 
 }  // namespace klamm::broker::log

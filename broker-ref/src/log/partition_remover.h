@@ -3,13 +3,11 @@
 
 #include <string>
 #include <unordered_set>
-#include <vector>
 
 #include "base/lifetime.h"
 #include "base/random.h"
 #include "log/checkpointer.h"
 #include "log/directory_set.h"
-#include "work/executor.h"
 
 namespace klamm::broker::log {
 
@@ -22,17 +20,17 @@ namespace klamm::broker::log {
 /// Threading: as LogManager.
 class PartitionRemover {
  public:
-  PartitionRemover(Disk& disk, DirectorySet& directories, Checkpointer& checkpointer, Random* random, Log log);
+  PartitionRemover(Disk& disk, Checkpointer& checkpointer, Random* random, Log log);
 
   /// Sets the topics known to be deleted, whose partition directories discard() may remove.
   void setDeletedTopics(std::unordered_set<Uuid> topics) { deletedTopics_ = std::move(topics); }
   void addDeletedTopic(const Uuid& topic) { deletedTopics_.insert(topic); }
 
-  [[nodiscard]] Status remove(LogDirectory& directory, const TopicPartition& partition, Executor& worker);
+  [[nodiscard]] Status remove(LogDirectory& directory, const TopicPartition& partition);
   /// Removes the partition directory if its topic was deleted, and otherwise keeps it as a stray.
-  [[nodiscard]] Status discard(LogDirectory& directory, const TopicPartition& partition, Executor& worker);
+  [[nodiscard]] Status discard(LogDirectory& directory, const TopicPartition& partition);
   /// Removes the "-delete" directories, unless the worker is already doing so.
-  void removeLeftovers(Executor& worker);
+  void removeLeftovers(LogDirectory& directory);
 
  private:
   /// Renames the partition directory and returns its new path.
@@ -40,13 +38,11 @@ class PartitionRemover {
                                              const char* suffix);
 
   Disk& disk_;
-  const DirectorySet& directories_;
   Checkpointer& checkpointer_;
   Random* random_;
   Log log_;
   std::unordered_set<Uuid> deletedTopics_;
-  std::vector<std::string> leftovers_;  ///< "-delete" directories that wait to be removed
-  bool isRemoving_ = false;
+  std::unordered_set<const LogDirectory*> removing_;
   Lifetime lifetime_;
 };
 

@@ -40,6 +40,7 @@ Status LogDirectories::open(std::vector<std::string> directories, const std::str
                                     .metadataDirectory = metadataPath,
                                     .clock = &options_.loop.clock(),
                                     .random = &options_.random,
+                                    .workerAt = options_.diskWorkerAt,
                                     .log = options_.log,
                                     .bootId = options_.bootId,
                                     .acceptsDuplicates = !isSoleVoter_};

@@ -122,7 +122,7 @@ void MetadataPublisher::step(Topic& topic) {
 void MetadataPublisher::saveCheckpoints() {
   KLAMM_CHECK(!waiting_);
   waiting_ = true;
-  context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] {
+  context_.logs.saveStaleCheckpoints(lifetime_.guard([this] {
     waiting_ = false;
     work();
   }));

@@ -14,7 +14,6 @@
 #include "image/image_builder.h"
 #include "log/log_config.h"
 #include "node/partition_opener.h"
-#include "work/executor.h"
 
 namespace klamm::broker {
 
@@ -29,7 +28,7 @@ class MetadataPublisher {
  public:
   using Done = InlineFunction<void(), 64>;
 
-  MetadataPublisher(BrokerContext& context, Executor& worker) : context_(context), worker_(worker) {}
+  explicit MetadataPublisher(BrokerContext& context) : context_(context) {}
   ~MetadataPublisher();
   MetadataPublisher(const MetadataPublisher&) = delete;
   MetadataPublisher& operator=(const MetadataPublisher&) = delete;
@@ -71,13 +70,12 @@ class MetadataPublisher {
   void finish(Change change);
 
   BrokerContext& context_;
-  Executor& worker_;
   std::deque<Change> changes_;
   bool hasPublished_ = false;
   bool working_ = false;
   bool waiting_ = false;  ///< a posted task or a disk callback will call work()
   std::function<void()> applied_;
-  PartitionOpener partitions_{context_, worker_, [this] { return !changes_.empty(); }};
+  PartitionOpener partitions_{context_, [this] { return !changes_.empty(); }};
   bool closed_ = false;
   Lifetime lifetime_;
 };

@@ -71,8 +71,9 @@ Node::Node(std::unique_ptr<NodeComponents> components) : components_(std::move(c
 Node::~Node() = default;
 
 Result<std::unique_ptr<Node>> Node::start(Options options) {
-  if (options.quorumWorker == nullptr) options.quorumWorker = &options.worker;
-  if (!options.cleanerAt) options.cleanerAt = [&worker = options.worker](std::size_t) -> Executor& { return worker; };
+  const auto sharedWorker = [&worker = options.worker](std::size_t) -> Executor& { return worker; };
+  if (!options.diskWorkerAt) options.diskWorkerAt = sharedWorker;
+  if (!options.cleanerAt) options.cleanerAt = sharedWorker;
   auto components = std::make_unique<NodeComponents>(std::move(options));
   KLAMM_TRY_ASSIGN(const bool alone, open(*components));
   KLAMM_TRY(alone ? startAlone(*components) : startMember(*components));

@@ -42,11 +42,13 @@ class Node {
   struct Options {
     const config::BrokerConfig& config;
     log::Disk& disk;
-    Executor& worker;
+    Executor& worker;  ///< for CPU-heavy work
     net::Loop& loop;
     Random& random;
-    Executor* compute = nullptr;       ///< for CPU-heavy work; defaults to `worker`
-    Executor* quorumWorker = nullptr;  ///< keeps votes from waiting for partition I/O; defaults to `worker`
+    /// Keeps votes from waiting for partition I/O. Defaults to the metadata directory's worker.
+    Executor* quorumWorker = nullptr;
+    /// Returns the worker of the log directory with this index, during start(). By default, all use `worker`.
+    std::function<Executor&(std::size_t)> diskWorkerAt = {};
     /// Returns the log cleaner's thread with this index, on the loop. By default, the cleaner uses `worker`.
     std::function<Executor&(std::size_t)> cleanerAt = {};
     Log log = {};

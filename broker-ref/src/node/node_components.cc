@@ -75,7 +75,7 @@ Status NodeComponents::openMetadata() {
   settings.powerLost = directory.powerLost;
   settings.recoveryPoint = logs->metadataOffsets().recoveryPoint;
   settings.clock = &options.loop.clock();
-  settings.worker = options.quorumWorker;
+  settings.worker = &quorumWorker();
   settings.log = options.log;
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(settings));
   logs->setMetadataLog(&metadata->partitionLog());
@@ -113,7 +113,7 @@ Status NodeComponents::openQuorum() {
   }
   const raft::RaftDriver::Options driver{.core = quorum.core,
                                          .loop = &options.loop,
-                                         .worker = options.quorumWorker,
+                                         .worker = &quorumWorker(),
                                          .random = &options.random,
                                          .network = channel.get(),
                                          .log = options.log};
@@ -264,7 +264,7 @@ std::unique_ptr<BrokerContext> NodeComponents::makeContext(controller::Controlle
                        .transactionVerifier = transactions->verifier(),
                        .fetches = *fetches,
                        .slicer = slicer,
-                       .compute = compute(),
+                       .compute = options.worker,
                        .raft = *raft,
                        .authorizer = authorizer.get(),
                        .quotas = &quotas};
@@ -316,14 +316,15 @@ void NodeComponents::makePeerClients() {
   sharePeers = std::make_unique<PeerClient>(peers);
 }
 
-Executor& NodeComponents::compute() const { return options.compute != nullptr ? *options.compute : options.worker; }
+Executor& NodeComponents::quorumWorker() const {
+  return options.quorumWorker != nullptr ? *options.quorumWorker : *logs->metadataDirectory().worker;
+}
 
 void NodeComponents::wireReplicas() {
   ReplicaManager::Options replicaOptions;
   replicaOptions.brokerId = nodeId;
   replicaOptions.log = options.log;
   replicaOptions.slicer = &slicer;
-  replicaOptions.compute = &compute();
   replicaOptions.checkpointInterval = checkpointIntervalOf(options.config);
   replicas = std::make_unique<ReplicaManager>(replicaOptions, *logs, options.worker, options.loop);
   if (!quorum.isBroker) replicas->startHousekeeping();  // its checkpoint later shows whether metadata was lost
@@ -347,7 +348,7 @@ void NodeComponents::wireCoordinators() {
   groups = std::make_unique<coordinator::GroupCoordinator>(
       nodeId, groupConfig,
       std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kOffsetsTopic), *replicas),
-      options.loop, compute(), options.random, options.log);
+      options.loop, options.worker, options.random, options.log);
 }
 
 void NodeComponents::wire() {
@@ -363,7 +364,7 @@ void NodeComponents::wire() {
   makeContexts();
   quotas.update(context->image->clientQuotas());
   wireShares();
-  publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
+  publisher = std::make_unique<MetadataPublisher>(*context);
   startup = std::make_unique<StartupGate>(StartupGate::Options{.context = *context,
                                                                .controller = *controller,
                                                                .publisher = *publisher,
@@ -398,14 +399,12 @@ void NodeComponents::wireCleanup() {
   const Millis interval = std::min(Millis(options.config.number("log.retention.check.interval.ms")), kLongestInterval);
   retention = std::make_unique<RetentionChecker>(RetentionChecker::Options{.replicas = *replicas,
                                                                            .logs = *logs,
-                                                                           .worker = options.worker,
                                                                            .loop = options.loop,
                                                                            .slicer = slicer,
                                                                            .interval = interval,
                                                                            .log = options.log});
   cleaner = std::make_unique<LogCleanerManager>(LogCleanerManager::Options{.replicas = *replicas,
                                                                            .logs = *logs,
-                                                                           .worker = options.worker,
                                                                            .cleanerAt = options.cleanerAt,
                                                                            .loop = options.loop,
                                                                            .slicer = slicer,
@@ -427,7 +426,6 @@ void NodeComponents::wirePeers() {
                                                                       .logs = *logs,
                                                                       .peers = *brokerPeers,
                                                                       .disk = options.disk,
-                                                                      .worker = options.worker,
                                                                       .log = options.log},
                                               *proxy, context->image);
   if (quorum.isController) {

@@ -106,7 +106,7 @@ struct NodeComponents {
  private:
   [[nodiscard]] Status openMetadata();
   [[nodiscard]] Status openQuorum();
-  [[nodiscard]] Executor& compute() const;
+  [[nodiscard]] Executor& quorumWorker() const;
   [[nodiscard]] std::unique_ptr<BrokerContext> makeContext(controller::ControllerClient& controllerClient);
   void makeContexts();
   void wireReplicas();

@@ -15,7 +15,6 @@
 #include "log/log_manager.h"
 #include "node/directory_reporter.h"
 #include "replica/partition.h"
-#include "work/executor.h"
 #include "work/timer.h"
 
 namespace klamm::broker {
@@ -27,8 +26,8 @@ namespace klamm::broker {
 class PartitionOpener {
  public:
   /// `isImageStale` returns true while an image newer than the context's is being applied. Retries pause meanwhile.
-  PartitionOpener(BrokerContext& context, Executor& worker, std::function<bool()> isImageStale)
-      : context_(context), worker_(worker), isImageStale_(std::move(isImageStale)) {}
+  PartitionOpener(BrokerContext& context, std::function<bool()> isImageStale)
+      : context_(context), isImageStale_(std::move(isImageStale)) {}
   PartitionOpener(const PartitionOpener&) = delete;
   PartitionOpener& operator=(const PartitionOpener&) = delete;
 
@@ -53,14 +52,13 @@ class PartitionOpener {
   void retrySoon();
 
   BrokerContext& context_;
-  Executor& worker_;
   std::function<bool()> isImageStale_;
   std::set<TopicPartition> offline_;
   TopicPartition retried_ = {};  ///< the last offline partition retried in this round
   DirectoryReporter reporter_{context_.nodeId, context_.brokerEpoch, context_.controller, context_.loop};
   Lifetime lifetime_;
   Timer retryTimer_{context_.loop,
-                    [this] { context_.logs.saveCheckpoints(worker_, lifetime_.guard([this] { retryOffline(); })); }};
+                    [this] { context_.logs.saveStaleCheckpoints(lifetime_.guard([this] { retryOffline(); })); }};
 };
 
 }  // namespace klamm::broker

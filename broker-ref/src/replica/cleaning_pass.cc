@@ -36,7 +36,7 @@ void CleaningPass::start() {
 /// Saving also drops the segments below the plan's. A crash could bring them back, and their records need the
 /// tombstones and markers that follow.
 void CleaningPass::saveCheckpoints() {
-  options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] {
+  options_.logs.saveCheckpointsOf(options_.logs.directoryOf(partition_), lifetime_.guard([this] {
     const Partition* partition = find();
     if (partition != nullptr && partition->log().hasSegmentsBelow(workerState_->cleaner->plan().segments[0].baseOffset))
       postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its expired segments cannot be removed");

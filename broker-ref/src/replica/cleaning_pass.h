@@ -24,7 +24,6 @@ class CleaningPass {
   struct Options {
     ReplicaManager& replicas;
     log::LogManager& logs;
-    Executor& diskWorker;
     Executor& worker;  ///< the cleaner's thread
     net::Loop& loop;
     Log log = {};

@@ -57,7 +57,7 @@ std::optional<log::DirtySection> LogCleanerManager::dueSection(Partition& partit
 void LogCleanerManager::finishSearch(const LogToClean& dirtiest) {
   isSearching_ = false;
   if (dirtiest.ratio < 0) {
-    if (std::exchange(hasCleaned_, false)) options_.logs.housekeep(options_.worker);
+    if (std::exchange(hasCleaned_, false)) options_.logs.housekeep();
     timer_.setAfter(config_.backoff);
     return;
   }
@@ -85,7 +85,6 @@ void LogCleanerManager::startPass(Partition& partition, std::int64_t endOffset) 
   passes_[thread] = std::make_unique<CleaningPass>(
       CleaningPass::Options{.replicas = options_.replicas,
                             .logs = options_.logs,
-                            .diskWorker = options_.worker,
                             .worker = options_.cleanerAt(thread),
                             .loop = options_.loop,
                             .log = options_.log,

@@ -32,7 +32,6 @@ class LogCleanerManager {
   struct Options {
     ReplicaManager& replicas;
     log::LogManager& logs;
-    Executor& worker;                                 ///< the disk worker
     std::function<Executor&(std::size_t)> cleanerAt;  ///< returns the cleaner thread with this index
     net::Loop& loop;
     TimeSlicer& slicer;

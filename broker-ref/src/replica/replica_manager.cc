@@ -110,10 +110,10 @@ struct ReplicaManager::DelayedDeleteRecords final : DelayedOperation {
   InlineFunction<void(ErrorCode), 64> done;
 };
 
-ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Executor& worker, net::Loop& loop)
+ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Executor& compute, net::Loop& loop)
     : options_(options),
       logs_(logs),
-      worker_(worker),
+      compute_(compute),
       loop_(loop),
       ownSlicer_(loop),
       slicer_(options.slicer != nullptr ? *options.slicer : ownSlicer_) {}
@@ -139,7 +139,7 @@ void ReplicaManager::startHousekeeping() {
 }
 
 void ReplicaManager::housekeep() {
-  logs_.housekeep(worker_);
+  logs_.housekeep();
   startHousekeeping();
 }
 
@@ -150,7 +150,7 @@ Status ReplicaManager::open(const PartitionAssignment& assignment, const log::Lo
   auto log = logs_.openLog(assignment.partition, assignment.topicId, config, assignment.directory);
   if (!log && log.error().code() == ErrorCode::InconsistentTopicId) {
     options_.log.info("{}: {}", assignment.partition.toString(), log.error().context());
-    KLAMM_TRY(logs_.discard(assignment.partition, worker_));
+    KLAMM_TRY(logs_.discard(assignment.partition));
     log = logs_.openLog(assignment.partition, assignment.topicId, config, assignment.directory);
   }
   if (!log) return fail(log.error());
@@ -171,7 +171,7 @@ Status ReplicaManager::apply(const PartitionAssignment& assignment, const log::L
     if (!wasHosted) return {};
     options_.log.info("{} has moved to other brokers: deleting its replica", assignment.partition.toString());
     drop(assignment.partition);
-    return logs_.remove(assignment.partition, worker_);
+    return logs_.remove(assignment.partition);
   }
   elsewhere_.erase(assignment.partition);
   Partition* found = find(assignment.partition);
@@ -238,7 +238,7 @@ Status ReplicaManager::remove(const TopicPartition& partition) {
   offline_.erase(partition);
   elsewhere_.erase(partition);
   drop(partition);
-  return logs_.remove(partition, worker_);
+  return logs_.remove(partition);
 }
 
 void ReplicaManager::takeOffline(const std::vector<TopicPartition>& partitions) {
@@ -253,7 +253,7 @@ void ReplicaManager::discardStrays(const std::function<bool(const TopicPartition
   for (const auto& [partition, directory] : logs_.lostPartitions())
     if (!isKnown(partition)) strays.push_back(partition);
   for (const TopicPartition& partition : strays) {
-    if (auto discarded = logs_.discard(partition, worker_); !discarded)
+    if (auto discarded = logs_.discard(partition); !discarded)
       options_.log.warn("{}: {}", partition.toString(), discarded.error().context());
   }
   startHousekeeping();  // even without partitions, the directories of deleted ones may remain
@@ -373,8 +373,7 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
                                                                .nowMillis = loop_.clock().wallMillis(),
                                                                .checked = {}});
   pending->params.parsed = nullptr;
-  Executor& worker = options_.compute != nullptr ? *options_.compute : worker_;
-  worker.run(
+  compute_.run(
       [pending]() -> Status {
         const log::AppendOptions options{.origin = pending->params.origin, .nowMillis = pending->nowMillis};
         pending->checked = log::validateForAppend(pending->batches, options, pending->config, pending->name);
@@ -619,8 +618,9 @@ void ReplicaManager::flush(const TopicPartition& topicPartition, FlushScheduler:
     finishFlush(topicPartition, {}, std::move(done));
     return;
   }
+  const log::LogDirectory& directory = *logs_.directoryOf(topicPartition);
   // The partition's directory may be new, and no checkpoint may have synced its parent yet.
-  if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(topicPartition)->path);
+  if (job->nameChanges != 0) job->paths.push_back(directory.path);
   struct PendingFlush {
     TopicPartition partition;
     log::FlushJob job;
@@ -631,7 +631,7 @@ void ReplicaManager::flush(const TopicPartition& topicPartition, FlushScheduler:
     pending->job.dropEpochsIfUnwritable();  // otherwise a full disk would stop the expiry that could free it
     return pending->job.run();
   };
-  worker_.run(sync, lifetime_.guard([this, pending](const Status& outcome) {
+  directory.worker->run(sync, lifetime_.guard([this, pending](const Status& outcome) {
     Partition* current = find(pending->partition);
     if (outcome && current != nullptr) current->log().onFlushed(pending->job);
     finishFlush(pending->partition, outcome, std::move(pending->done));
@@ -663,7 +663,7 @@ Error ReplicaManager::flushFailure(const Partition& partition) const {
 }
 
 void ReplicaManager::saveCheckpoints() {
-  logs_.saveCheckpoints(worker_, lifetime_.guard([this] {
+  logs_.saveCheckpoints(lifetime_.guard([this] {
     if (housekeeping_.isSet()) checkpoints_.setAfter(options_.checkpointInterval);  // not after close()
   }));
 }

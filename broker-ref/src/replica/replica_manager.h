@@ -97,10 +97,9 @@ class ReplicaManager {
     std::size_t maxWaitingFetches = 100'000;
     Log log = {};
     TimeSlicer* slicer = nullptr;               ///< shared with other work on the loop; null: a private instance
-    Executor* compute = nullptr;                ///< for CPU-heavy work; null: the disk worker
     Millis checkpointInterval = Millis::max();  ///< matters only if it is shorter than the housekeeping interval
   };
-  ReplicaManager(const Options& options, log::LogManager& logs, Executor& worker, net::Loop& loop);
+  ReplicaManager(const Options& options, log::LogManager& logs, Executor& compute, net::Loop& loop);
   ~ReplicaManager();
   ReplicaManager(const ReplicaManager&) = delete;
   ReplicaManager& operator=(const ReplicaManager&) = delete;
@@ -229,7 +228,7 @@ class ReplicaManager {
 
   Options options_;
   log::LogManager& logs_;
-  Executor& worker_;
+  Executor& compute_;  ///< for CPU-heavy work
   net::Loop& loop_;
   TimeSlicer ownSlicer_;
   TimeSlicer& slicer_;

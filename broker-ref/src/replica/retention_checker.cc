@@ -17,7 +17,7 @@ void RetentionChecker::checkAll() {
       hasExpired |= check(*partition);
       return true;
     }
-    if (hasExpired) options_.logs.housekeep(options_.worker);
+    if (hasExpired) options_.logs.housekeep();
     timer_.setAfter(options_.interval);
     return false;
   }));

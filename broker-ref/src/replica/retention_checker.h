@@ -15,7 +15,6 @@ class RetentionChecker {
   struct Options {
     ReplicaManager& replicas;
     log::LogManager& logs;
-    Executor& worker;
     net::Loop& loop;
     TimeSlicer& slicer;
     Millis interval;  ///< log.retention.check.interval.ms

@@ -46,8 +46,7 @@ ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
     : options_(std::move(options)), leader_(leader), timer_(options_.loop, [this] { wake(); }) {}
 
 void ReplicaFetcher::add(const Partition& partition) {
-  if (options_.logs.checkpointsPassLogEnd(partition.topicPartition()))
-    truncatedDirectories_.push_back(partition.log().directory());
+  if (options_.logs.checkpointsPassLogEnd(partition.topicPartition())) noteTruncated(partition);
   const TimePoint start = nextRound(options_.loop.now(), partitions_.size());
   const Key key = keyOf(partition);
   partitions_[key] = {.leaderEpoch = partition.leaderEpoch(), .notBefore = start};
@@ -260,7 +259,7 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   }
   ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   if (throttle.covers(partition->topicPartition())) throttle.record(bytes, options_.loop.now());
-  if (*result != FollowResult::Appended) truncatedDirectories_.push_back(partition->log().directory());
+  if (*result != FollowResult::Appended) noteTruncated(*partition);
   if (*result == FollowResult::Truncated) logTruncation(partition->log(), committed);
   if (*result == FollowResult::Emptied)
     options_.log.info("{}: copying it again, because broker {} may have removed tombstones or markers that it lacks",
@@ -293,17 +292,24 @@ void ReplicaFetcher::flushLogs() {
   }
 }
 
+void ReplicaFetcher::noteTruncated(const Partition& partition) {
+  truncatedDirectories_[options_.logs.directoryOf(partition.topicPartition())].push_back(partition.log().directory());
+}
+
 /// Saves the checkpoints afterwards, because truncation may have lowered recovery points and log start offsets.
 void ReplicaFetcher::syncTruncations() {
   if (truncatedDirectories_.empty()) {
     fetch();
     return;
   }
-  options_.worker.run([&disk = options_.disk,
-                       directories = std::exchange(truncatedDirectories_, {})] { return syncEnds(disk, directories); },
-                      lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline
-                        options_.logs.saveCheckpoints(options_.worker, lifetime_.guard([this] { fetch(); }));
-                      }));
+  auto truncated = truncatedDirectories_.extract(truncatedDirectories_.begin());
+  const log::LogDirectory* directory = truncated.key();
+  const auto save = [this, directory](const Status&) {  // a failed sync takes its directory offline
+    options_.logs.saveCheckpointsOf(directory, lifetime_.guard([this] { syncTruncations(); }));
+  };
+  directory->worker->run(
+      [&disk = options_.disk, paths = std::move(truncated.mapped())] { return syncEnds(disk, paths); },
+      lifetime_.guard(save));
 }
 
 }  // namespace klamm::broker

@@ -37,7 +37,6 @@ class ReplicaFetcher {
     log::LogManager& logs;
     PeerClient& peers;
     log::Disk& disk;
-    Executor& worker;
     Log log;
   };
   enum class State : std::uint8_t { Idle, Fetching, Polling, Interrupted };
@@ -96,6 +95,7 @@ class ReplicaFetcher {
   void apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched);
   void logTruncation(const log::PartitionLog& log, std::int64_t committed);
   void syncTruncations();
+  void noteTruncated(const Partition& partition);
   /// Flushes the partitions in unflushed_, then fetches.
   void flushLogs();
   [[nodiscard]] Duration backoff(int& failures) const;
@@ -108,7 +108,7 @@ class ReplicaFetcher {
   /// The next Fetch starts after this partition. Only the first partition with records may get an oversized batch.
   Key firstServed_ = {};
   bool isServed_ = false;  ///< the current response has returned records for a partition
-  std::vector<std::string> truncatedDirectories_;
+  std::map<const log::LogDirectory*, std::vector<std::string>> truncatedDirectories_;
   std::map<Key, TopicPartition> unflushed_;  ///< partitions whose fetch offset would confirm too many unsynced records
   TimePoint nextDue_ = TimePoint::max();     ///< earliest time at which a skipped partition is due
   State state_ = State::Idle;

@@ -16,6 +16,7 @@ struct Cluster::NodeProcess {
   NodeProcess(Cluster& cluster, std::int32_t id)
       : loop(cluster.scheduler),
         worker(loop, *cluster.random),
+        secondWorker(loop, *cluster.random),
         cleaner(loop, *cluster.random),
         transport(cluster.network.makeTransport(id, loop, loop.process)) {}
 
@@ -31,6 +32,7 @@ struct Cluster::NodeProcess {
 
   sim::ProcessLoop loop;
   disk_sim::SeededExecutor worker;
+  disk_sim::SeededExecutor secondWorker;  ///< of the second log directory
   disk_sim::SeededExecutor cleaner;
   std::unique_ptr<net::Transport> transport;
   std::unique_ptr<broker::Node> node;
@@ -127,6 +129,9 @@ void Cluster::start(std::int32_t id) {
   if (host.config.text("process.roles") != "broker")
     options.controllerEndpoints = {run.listen(run.controllerServer, "CONTROLLER", Network::controllerPort(id),
                                               broker::handlers::controllerTable(), run.controllerContext)};
+  options.diskWorkerAt = [&run](std::size_t index) -> broker::Executor& {
+    return index == 0 ? run.worker : run.secondWorker;
+  };
   options.cleanerAt = [&run](std::size_t) -> broker::Executor& { return run.cleaner; };
   options.bootId = std::to_string(host.boots);
   options.failed = [this, &host](const Error& error) { onFailed(host, error); };
@@ -195,6 +200,7 @@ void Cluster::stop(Machine& host) {
     run->node->close();
     run->cleaner.finish();
     run->worker.finish();
+    run->secondWorker.finish();
     if (!run->node->closeLogs() && !run->hasFailingDirectory) trace.reportViolation("a node cannot close its logs");
     end(host);
   };

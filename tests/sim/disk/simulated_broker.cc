@@ -47,16 +47,20 @@ Status SimulatedBroker::start(int boot) {
   failure_.reset();
   dropTasks();
   loop_ = std::make_unique<BrokerLoop>(scheduler_);
-  worker_ = std::make_unique<SeededExecutor>(*loop_, *random_);
+  workers_.clear();
+  const auto workerAt = [this](std::size_t index) -> broker::Executor& {
+    return workers_.try_emplace(index, *loop_, *random_).first->second;
+  };
   cleaner_ = std::make_unique<SeededExecutor>(*loop_, *random_);
   Log log;
   if (trace().hasListener())
     log = Log([this](LogLevel, std::string_view line) { trace().logEvent("  broker: {}", line); });
   auto node = broker::Node::start({.config = *config_,
                                    .disk = disk_,
-                                   .worker = *worker_,
+                                   .worker = workerAt(0),
                                    .loop = *loop_,
                                    .random = *random_,
+                                   .diskWorkerAt = workerAt,
                                    .cleanerAt = [this](std::size_t) -> broker::Executor& { return *cleaner_; },
                                    .log = log,
                                    .bootId = fmt::format("boot {}", boot),
@@ -69,7 +73,7 @@ Status SimulatedBroker::start(int boot) {
 Status SimulatedBroker::stop() {
   node_->close();
   cleaner_->finish();
-  worker_->finish();
+  for (auto& [index, worker] : workers_) worker.finish();
   const Status closed = node_->closeLogs();
   node_.reset();
   return closed;

@@ -3,6 +3,7 @@
 
 #include <klamm/record.h>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -85,7 +86,7 @@ class SimulatedBroker {
   std::optional<Error> failure_;
   std::optional<broker::config::BrokerConfig> config_;
   std::unique_ptr<BrokerLoop> loop_;
-  std::unique_ptr<SeededExecutor> worker_;
+  std::map<std::size_t, SeededExecutor> workers_;  ///< by log directory
   std::unique_ptr<SeededExecutor> cleaner_;
   std::unique_ptr<broker::Node> node_;
 };

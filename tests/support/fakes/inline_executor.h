@@ -55,4 +55,9 @@ class LoopExecutor final : public broker::Executor {
   std::vector<std::pair<Job, Done>> waiting_;
 };
 
+/// Gives every log directory the same worker.
+[[nodiscard]] inline auto sharedWorker(broker::Executor& worker) {
+  return [&worker](std::size_t) -> broker::Executor& { return worker; };
+}
+
 }  // namespace klamm::test

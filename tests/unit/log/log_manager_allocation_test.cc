@@ -14,14 +14,18 @@ TEST(LogManagerMemory, DeletedTopicsLeaveNothing) {
   klamm::test::ManualClock clock;
   klamm::test::InlineExecutor worker;
   const auto random = seededRandom(1);
-  const auto manager =
-      LogManager::open({.disk = &disk, .directories = {"/data"}, .clock = &clock, .random = random.get()}).value();
+  const auto manager = LogManager::open({.disk = &disk,
+                                         .directories = {"/data"},
+                                         .clock = &clock,
+                                         .random = random.get(),
+                                         .workerAt = sharedWorker(worker)})
+                           .value();
   ASSERT_TRUE(manager->beginUse());
   const auto createAndDelete = [&](std::uint64_t first, std::uint64_t end) {
     for (std::uint64_t number = first; number < end; ++number) {
       const TopicPartition partition{std::to_string(number), 0};
       ASSERT_TRUE(manager->openLog(partition, Uuid{1, number}, {}));
-      ASSERT_TRUE(manager->remove(partition, worker));
+      ASSERT_TRUE(manager->remove(partition));
     }
     ASSERT_TRUE(manager->saveCheckpointsNow());
   };

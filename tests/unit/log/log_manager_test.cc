@@ -35,6 +35,7 @@ class LogManagerTest : public testing::Test {
                                     .directories = std::move(directories),
                                     .clock = &clock_,
                                     .random = random_.get(),
+                                    .workerAt = workerAt_,
                                     .bootId = "boot"});
     if (opened) {
       EXPECT_TRUE((*opened)->beginUse());
@@ -47,6 +48,7 @@ class LogManagerTest : public testing::Test {
   ManualClock clock_;
   std::unique_ptr<Random> random_ = seededRandom(1);
   InlineExecutor worker_;
+  std::function<Executor&(std::size_t)> workerAt_ = sharedWorker(worker_);
 };
 
 TEST_F(LogManagerTest, RejectsASecondManagerOnTheSameDirectory) {
@@ -87,7 +89,7 @@ TEST_F(LogManagerTest, ALateFlushDoesNotWriteIntoTheDirectoryOfARecreatedPartiti
   ASSERT_FALSE(log->appendAsLeader(batchOf({}), {.leaderEpoch = 7, .nowMillis = kNow}).error);
   const FlushJob late = log->prepareFlush().value();
   ASSERT_TRUE(late.epochs);
-  ASSERT_TRUE(manager->remove({"orders", 0}, worker_));
+  ASSERT_TRUE(manager->remove({"orders", 0}));
   ASSERT_TRUE(manager->saveCheckpointsNow());
   ASSERT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
   EXPECT_TRUE(late.run());
@@ -150,7 +152,7 @@ TEST_F(LogManagerTest, RenamesADeletedPartitionsDirectoryBeforeRemovingIt) {
   PartitionLog* log = *manager->openLog({"orders", 0}, kTopicId, {});
   ASSERT_FALSE(append(*log).error);
   worker_.hold = true;
-  ASSERT_TRUE(manager->remove({"orders", 0}, worker_));
+  ASSERT_TRUE(manager->remove({"orders", 0}));
   EXPECT_EQ(manager->find({"orders", 0}), nullptr);
   EXPECT_FALSE(*disk.exists("/data/orders-0"));
   const auto left = *disk.list("/data");
@@ -160,7 +162,7 @@ TEST_F(LogManagerTest, RenamesADeletedPartitionsDirectoryBeforeRemovingIt) {
   EXPECT_FALSE(manager->openLog({"orders", 0}, Uuid{5, 6}, {}))
       << "the checkpoints may still refer to the deleted partition";
   worker_.release();
-  manager->saveCheckpoints(worker_, {});
+  manager->saveCheckpoints({});
   worker_.release();
   PartitionLog* successor = *manager->openLog({"orders", 0}, Uuid{5, 6}, {});
   EXPECT_EQ(successor->logEndOffset(), 0);
@@ -172,24 +174,24 @@ TEST_F(LogManagerTest, RemovesDirectoriesThatAKillLeftHalfDeleted) {
   MemoryDisk disk;
   ASSERT_TRUE(disk.createDirectory("/data/orders-0.0123456789abcdef0123456789abcdef-delete"));
   auto manager = *open(disk);
-  manager->housekeep(worker_);
+  manager->housekeep();
   EXPECT_FALSE(*disk.exists("/data/orders-0.0123456789abcdef0123456789abcdef-delete"));
 }
 
 TEST_F(LogManagerTest, RetriesAFailedDirectoryRemoval) {
   klamm::test::FaultyDisk disk(1);
-  auto manager =
-      *LogManager::open({.disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get()});
+  auto manager = *LogManager::open(
+      {.disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get(), .workerAt = workerAt_});
   ASSERT_TRUE(manager->beginUse());
   ASSERT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
   disk.refuseToOpen(/*refuse=*/true);  // too many files are open
-  (void)manager->remove({"orders", 0}, worker_);
+  (void)manager->remove({"orders", 0});
   const auto isLeft = [&] {
     const auto names = disk.names("/data");
     return std::any_of(names.begin(), names.end(), [](const std::string& name) { return name.ends_with("-delete"); });
   };
   disk.refuseToOpen(/*refuse=*/false);
-  manager->housekeep(worker_);
+  manager->housekeep();
   EXPECT_FALSE(isLeft());
 }
 
@@ -200,7 +202,7 @@ TEST_F(LogManagerTest, KeepsUnrelatedDirectoriesWhoseNamesEndInDelete) {
     disk.put(std::string("/data/") + name + "/file", "precious");
   }
   auto manager = *open(disk);
-  manager->housekeep(worker_);
+  manager->housekeep();
   EXPECT_TRUE(disk.has("/data/backup-do-not-delete/file"));
   EXPECT_TRUE(disk.has("/data/orders-0.old-delete/file"));
   EXPECT_TRUE(disk.has("/data/orders-0-delete/file"));
@@ -225,7 +227,7 @@ TEST_F(LogManagerTest, SyncsRolledSegmentsInTheBackground) {
   for (int i = 0; i < 10; ++i) ASSERT_FALSE(append(*log).error);
   ASSERT_GT(log->segmentCount(), 2U);
   const int before = disk.syncs();
-  manager->housekeep(worker_);
+  manager->housekeep();
   EXPECT_GT(disk.syncs(), before);
   EXPECT_GT(log->recoveryPoint(), 0);
   EXPECT_LT(log->recoveryPoint(), 50);
@@ -239,10 +241,10 @@ TEST_F(LogManagerTest, ARecreatedTopicDoesNotInheritCheckpoints) {
     for (int i = 0; i < 4; ++i) ASSERT_FALSE(append(*log).error);
     (void)log->setHighWatermark(20);
     ASSERT_TRUE(log->advanceLogStartOffset(15));
-    manager->housekeep(worker_);
+    manager->housekeep();
     EXPECT_EQ(disk.text("/data/log-start-offset-checkpoint"), "0\n1\norders 0 15\n");
-    ASSERT_TRUE(manager->remove({"orders", 0}, worker_));
-    manager->saveCheckpoints(worker_, {});
+    ASSERT_TRUE(manager->remove({"orders", 0}));
+    manager->saveCheckpoints({});
     ASSERT_TRUE(manager->openLog({"orders", 0}, Uuid{5, 6}, {}));
   }  // a crash
   auto manager = *open(disk);
@@ -255,6 +257,7 @@ TEST_F(LogManagerTest, APartitionRecreatedDuringACheckpointWriteDoesNotInheritCh
   MemoryDisk disk;
   klamm::test::VirtualLoop loop;
   klamm::test::LoopExecutor worker(loop);
+  workerAt_ = sharedWorker(worker);
   const auto make = [&](LogManager& manager, const Uuid& id) {
     PartitionLog* log = *manager.openLog({"orders", 0}, id, {});
     for (int i = 0; i < 4; ++i) EXPECT_FALSE(append(*log).error);
@@ -265,14 +268,14 @@ TEST_F(LogManagerTest, APartitionRecreatedDuringACheckpointWriteDoesNotInheritCh
     auto manager = *open(disk);
     make(*manager, kTopicId);
     ASSERT_TRUE(manager->saveCheckpointsNow());
-    ASSERT_TRUE(manager->remove({"orders", 0}, worker));
+    ASSERT_TRUE(manager->remove({"orders", 0}));
     loop.runPosted();
-    manager->saveCheckpoints(worker, {});
-    manager->saveCheckpoints(worker, {});
+    manager->saveCheckpoints({});
+    manager->saveCheckpoints({});
     ASSERT_TRUE(loop.runOne()) << "the first completion frees the name";
     make(*manager, Uuid{5, 6});
-    manager->saveCheckpoints(worker, {});
-    ASSERT_TRUE(manager->remove({"orders", 0}, worker));
+    manager->saveCheckpoints({});
+    ASSERT_TRUE(manager->remove({"orders", 0}));
     ASSERT_TRUE(loop.runOne()) << "the second completion refers to the deleted partition";
     EXPECT_TRUE(manager->hasStaleCheckpoint({"orders", 0}));
     ASSERT_TRUE(manager->saveCheckpointsNow());
@@ -292,7 +295,7 @@ TEST_F(LogManagerTest, DeletesSegmentsOnlyAfterTheLogStartOffsetIsCheckpointed) 
   (void)log->setHighWatermark(50);
   ASSERT_TRUE(log->advanceLogStartOffset(25));
   worker_.hold = true;
-  manager->housekeep(worker_);
+  manager->housekeep();
   EXPECT_EQ(log->firstSegmentOffset(), 0);
   worker_.release();
   EXPECT_GT(log->firstSegmentOffset(), 0);
@@ -303,7 +306,7 @@ TEST_F(LogManagerTest, APowerLossLeavesNoGapAmongTheSegmentsDroppedOnAFullDisk) 
   for (std::uint64_t seed = 0; seed < 10; ++seed) {
     klamm::test::FaultyDisk disk(seed);
     const LogManager::Options options{
-        .disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get()};
+        .disk = &disk, .directories = {"/data"}, .clock = &clock_, .random = random_.get(), .workerAt = workerAt_};
     auto manager = *LogManager::open(options);
     ASSERT_TRUE(manager->beginUse());
     PartitionLog* log = *manager->openLog({"orders", 0}, kTopicId, {.segmentBytes = 400});
@@ -313,7 +316,7 @@ TEST_F(LogManagerTest, APowerLossLeavesNoGapAmongTheSegmentsDroppedOnAFullDisk) 
     ASSERT_TRUE(disk.sync(std::vector<std::string>{"/"}));
     ASSERT_TRUE(log->advanceLogStartOffset(log->setHighWatermark(45)));
     disk.fillUp(0);
-    manager->saveCheckpoints(worker_, {});
+    manager->saveCheckpoints({});
     ASSERT_GT(log->firstSegmentOffset(), 30);
     manager.reset();
     disk.heal();
@@ -332,13 +335,37 @@ TEST_F(LogManagerTest, APowerLossLeavesNoGapAmongTheSegmentsDroppedOnAFullDisk) 
 
 TEST_F(LogManagerTest, ADirectoryThatCannotBeWrittenDoesNotHoldBackTheCheckpointsOfTheOthers) {
   klamm::test::FaultyDisk disk(1);
-  auto manager =
-      *LogManager::open({.disk = &disk, .directories = {"/one", "/two"}, .clock = &clock_, .random = random_.get()});
+  auto manager = *LogManager::open({.disk = &disk,
+                                    .directories = {"/one", "/two"},
+                                    .clock = &clock_,
+                                    .random = random_.get(),
+                                    .workerAt = workerAt_});
   disk.failCall(klamm::test::DiskCall::Write, "/one", 0);
-  manager->saveCheckpoints(worker_, {});
+  manager->saveCheckpoints({});
   EXPECT_TRUE(manager->directories()[0].checkpointFailure);
   EXPECT_FALSE(manager->directories()[1].checkpointFailure);
   EXPECT_TRUE(disk.peek("/two/log-start-offset-checkpoint"));
+}
+
+TEST_F(LogManagerTest, ASyncThatHangsHoldsUpNoOtherDirectory) {
+  MemoryDisk disk;
+  InlineExecutor hanging;
+  hanging.hold = true;
+  workerAt_ = [&](std::size_t index) -> Executor& { return index == 0 ? hanging : worker_; };
+  auto manager = *open(disk, {"/one", "/two"});
+  PartitionLog* stuck = *manager->openLog({"orders", 0}, kTopicId, {.segmentBytes = 400});
+  PartitionLog* healthy = *manager->openLog({"orders", 1}, kTopicId, {.segmentBytes = 400});
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_FALSE(append(*stuck).error || append(*healthy).error);
+    manager->housekeep();
+  }
+  EXPECT_EQ(stuck->recoveryPoint(), 0);
+  EXPECT_GT(healthy->recoveryPoint(), 30);
+
+  ASSERT_TRUE(manager->remove({"orders", 1}));
+  bool isCreatedAgain = false;
+  manager->saveStaleCheckpoints([&] { isCreatedAgain = manager->openLog({"orders", 1}, Uuid{5, 6}, {}).has_value(); });
+  EXPECT_TRUE(isCreatedAgain);
 }
 
 TEST_F(LogManagerTest, RenamesTheDirectoryOfAnUnknownTopicAsStray) {
@@ -352,7 +379,7 @@ TEST_F(LogManagerTest, RenamesTheDirectoryOfAnUnknownTopicAsStray) {
   }
   auto manager = *open(disk);
   manager->setDeletedTopics({Uuid{7, 7}});
-  for (const TopicPartition& partition : manager->partitionsOnDisk()) ASSERT_TRUE(manager->discard(partition, worker_));
+  for (const TopicPartition& partition : manager->partitionsOnDisk()) ASSERT_TRUE(manager->discard(partition));
   std::vector<std::string> directories;
   const auto entries = *disk.list("/data");
   for (const auto& entry : entries)
@@ -383,8 +410,8 @@ TEST_F(LogManagerTest, OnlyTheFailedDirectoryGoesOffline) {
 TEST_F(LogManagerTest, NeverCreatesAPartitionInTwoDirectories) {
   for (int after = 0; after < 6; ++after) {
     klamm::test::FaultyDisk disk(1);
-    const auto manager =
-        LogManager::open({.disk = &disk, .directories = {"/a", "/b"}, .clock = &clock_, .random = random_.get()});
+    const auto manager = LogManager::open(
+        {.disk = &disk, .directories = {"/a", "/b"}, .clock = &clock_, .random = random_.get(), .workerAt = workerAt_});
     ASSERT_TRUE(manager);
     disk.refuseToOpen(/*refuse=*/true);
     disk.failCall(klamm::test::DiskCall::Read, "/a/orders-0", after);
@@ -405,15 +432,14 @@ TEST_F(LogManagerTest, APowerLossAfterRecreatingAPartitionLeavesNoDuplicateDirec
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     klamm::test::FaultyDisk disk(seed);
     const LogManager::Options options{
-        .disk = &disk, .directories = {"/a", "/b"}, .clock = &clock_, .random = random_.get()};
+        .disk = &disk, .directories = {"/a", "/b"}, .clock = &clock_, .random = random_.get(), .workerAt = workerAt_};
     auto manager = *LogManager::open(options);
     ASSERT_TRUE(manager->openLog({"orders", 0}, kTopicId, {}));
     ASSERT_TRUE(manager->saveCheckpointsNow());
     const std::string directories[] = {"/", "/a"};
     ASSERT_TRUE(disk.sync(directories));
-    InlineExecutor worker;
-    worker.hold = true;
-    ASSERT_TRUE(manager->discard({"orders", 0}, worker));
+    worker_.hold = true;
+    ASSERT_TRUE(manager->discard({"orders", 0}));
     (void)manager->takeOffline("/a", Error(ErrorCode::KafkaStorageError, "a read has failed"));
     (void)manager->saveCheckpointsNow();
     (void)manager->openLog({"orders", 0}, Uuid{5, 6}, {});
@@ -462,8 +488,8 @@ TEST_F(LogManagerTest, ForgetsALostPartitionOnceItsTopicIsDeleted) {
   ASSERT_TRUE(disk.removeAll("/one/orders-0"));
   manager = *open(disk, {"/one"});
   ASSERT_EQ(manager->lostPartitions().size(), 1U);
-  ASSERT_TRUE(manager->remove({"orders", 0}, worker_));
-  manager->housekeep(worker_);
+  ASSERT_TRUE(manager->remove({"orders", 0}));
+  manager->housekeep();
   manager.reset();  // killed
   EXPECT_TRUE((*open(disk, {"/one"}))->lostPartitions().empty());
 }

@@ -40,7 +40,6 @@ class Cleaning : public ReplicaManagerTest {
     const Log lines([this](LogLevel, std::string_view line) { warnings_.emplace_back(line); }, LogLevel::Warn);
     cleaner_.emplace(LogCleanerManager::Options{.replicas = *manager_,
                                                 .logs = *logs_,
-                                                .worker = worker_,
                                                 .cleanerAt = threadAt,
                                                 .loop = loop_,
                                                 .slicer = slicer_,
@@ -60,7 +59,7 @@ class Cleaning : public ReplicaManagerTest {
       SCOPED_TRACE(fmt::format("after {} jobs", jobs));
       cleaner_.reset();
       ASSERT_TRUE(manager_->remove(kOrders));
-      logs_->saveCheckpoints(worker_, {});
+      logs_->saveCheckpoints({});
       write(host(0), {"a=1 b=1", "a=2", "b=2"});
       thread_.hold = true;
       startCleaner();
@@ -104,9 +103,9 @@ TEST_F(Cleaning, TruncateWhileCleaning) {
   };
   interruptEverywhere(startOver, [&] { EXPECT_EQ(contentOf(host(0)), "1:d=1 2:c=2 3:e=1"); });
   const auto recreate = [&] {
-    logs_->saveCheckpoints(worker_, {});
+    logs_->saveCheckpoints({});
     ASSERT_TRUE(manager_->remove(kOrders));
-    logs_->saveCheckpoints(worker_, {});
+    logs_->saveCheckpoints({});
     write(host(0), {"c=1 d=1", "c=2", "e=1"});
   };
   interruptEverywhere(recreate, [&] { EXPECT_EQ(contentOf(host(0)), "1:d=1 2:c=2 3:e=1"); });
@@ -115,7 +114,7 @@ TEST_F(Cleaning, TruncateWhileCleaning) {
 TEST_F(Cleaning, SegmentsCanExpireWhileTheyAreCleaned) {
   const auto expire = [&] {
     ASSERT_TRUE(manager_->deleteRecords(kOrders, 3));
-    logs_->housekeep(worker_);
+    logs_->housekeep();
   };
   interruptEverywhere(expire, [&] { EXPECT_THAT(contentOf(host(0)), testing::EndsWith("3:b=2")); });
 }
@@ -127,7 +126,7 @@ TEST_F(Cleaning, NeitherCompactionNorDeletionStarvesWhileTheLogStartMoves) {
   for (int start = 1; start <= 30; ++start) {
     ASSERT_TRUE(manager_->deleteRecords(kOrders, start));
     loop_.advance(Millis(500));
-    logs_->housekeep(worker_);
+    logs_->housekeep();
   }
   EXPECT_EQ(contentOf(host(0)), "99:a=1");
   ASSERT_TRUE(manager_->deleteRecords(kOrders, 100));

@@ -35,8 +35,11 @@ class ReplicaManagerTest : public testing::Test {
   void start() {
     manager_.reset();
     logs_.reset();
-    logs_ = *log::LogManager::open(
-        {.disk = &disk_, .directories = {"/data"}, .clock = &loop_.clock(), .random = random_.get()});
+    logs_ = *log::LogManager::open({.disk = &disk_,
+                                    .directories = {"/data"},
+                                    .clock = &loop_.clock(),
+                                    .random = random_.get(),
+                                    .workerAt = sharedWorker(worker_)});
     manager_ = std::make_unique<ReplicaManager>(ReplicaManager::Options{.brokerId = 1}, *logs_, worker_, loop_);
   }
   void lead(std::vector<std::int32_t> replicas = {1}, std::vector<std::int32_t> isr = {1}, std::int32_t epoch = 0,

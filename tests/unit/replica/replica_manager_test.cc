@@ -502,7 +502,7 @@ TEST_F(ReplicaManagerTest, DeletingAPartitionCompletesWaitingRequestsAndRemovesI
   ASSERT_EQ(fetched_.size(), 1U);
   EXPECT_EQ(fetched_[0][0].error, ErrorCode::UnknownTopicOrPartition);
   EXPECT_EQ(manager_->find(kTopicId, 0), nullptr);
-  logs_->saveCheckpoints(worker_, {});
+  logs_->saveCheckpoints({});
   lead();
   EXPECT_EQ(manager_->find(kOrders)->logEndOffset(), 0);
 }
@@ -514,7 +514,7 @@ TEST_F(ReplicaManagerTest, ARecreatedTopicStartsEmptyEvenIfItsDeletionWasMissed)
   const PartitionAssignment again{.partition = kOrders, .topicId = other, .leader = 1, .replicas = {1}, .isr = {1}};
   ASSERT_FALSE(manager_->apply(again, {})) << "the checkpoints still refer to the deleted topic";
   EXPECT_EQ(manager_->whyMissing(kOrders), ErrorCode::KafkaStorageError);
-  logs_->saveCheckpoints(worker_, {});
+  logs_->saveCheckpoints({});
   ASSERT_TRUE(manager_->apply(again, {}));
   EXPECT_EQ(manager_->find(other, 0)->logEndOffset(), 0);
   EXPECT_EQ(manager_->find(kTopicId, 0), nullptr);
@@ -526,8 +526,11 @@ TEST_F(ReplicaManagerTest, ARestartKeepsRecordsEpochsAndProducerState) {
   manager_->close();
   ASSERT_TRUE(logs_->close());
   manager_.reset();
-  logs_ = *log::LogManager::open(
-      {.disk = &disk_, .directories = {"/data"}, .clock = &loop_.clock(), .random = random_.get()});
+  logs_ = *log::LogManager::open({.disk = &disk_,
+                                  .directories = {"/data"},
+                                  .clock = &loop_.clock(),
+                                  .random = random_.get(),
+                                  .workerAt = sharedWorker(worker_)});
   manager_ = std::make_unique<ReplicaManager>(ReplicaManager::Options{.brokerId = 1}, *logs_, worker_, loop_);
   lead({1}, {1}, 2, 1);
   append(idempotent(5, 0, 0, 4));

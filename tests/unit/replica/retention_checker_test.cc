@@ -18,12 +18,8 @@ class Retention : public ReplicaManagerTest {
     }
   }
   std::int64_t startAfter(Millis time) {
-    const RetentionChecker checker({.replicas = *manager_,
-                                    .logs = *logs_,
-                                    .worker = worker_,
-                                    .loop = loop_,
-                                    .slicer = slicer_,
-                                    .interval = Millis(100)});
+    const RetentionChecker checker(
+        {.replicas = *manager_, .logs = *logs_, .loop = loop_, .slicer = slicer_, .interval = Millis(100)});
     loop_.advance(time);
     return log().logStartOffset();
   }
@@ -81,9 +77,9 @@ TEST_F(Retention, ASegmentStaysUntilTheSnapshotAfterItIsSynced) {
   lead({1}, {1}, 0, 0, 1, config_);
   write({0, 0});
   ASSERT_TRUE(manager_->deleteRecords(kOrders, 1));
-  logs_->saveCheckpoints(worker_, {});
+  logs_->saveCheckpoints({});
   EXPECT_EQ(log().firstSegmentOffset(), 0);
-  logs_->housekeep(worker_);
+  logs_->housekeep();
   EXPECT_EQ(log().firstSegmentOffset(), 1);
 }
 
