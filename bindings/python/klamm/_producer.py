@@ -378,13 +378,16 @@ class ProducerBackend(Backend):
         await self._end_transaction("abort_transaction")
 
     async def _end_transaction(self, name: str, timeout: float = math.inf) -> None:
-        if self._in_transaction:
+        was_open = self._in_transaction
+        if was_open:
             self._transaction, self._ending, self._in_transaction = self._transaction + 1, name, False
         try:
             await self._transact(name, timeout=timeout)
         except errors.KafkaError as error:
             if error.abortable:
                 self._ending = "abort_transaction"
+            elif was_open and type(error) is errors.IllegalStateError:  # refused, so the transaction is still open
+                self._ending, self._in_transaction = None, True
             raise
         self._ending = None
         if name == "abort_transaction":

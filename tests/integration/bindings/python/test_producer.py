@@ -121,6 +121,24 @@ def test_transactions(kafka):
     assert kafka.values("t") == [b"kept"]
 
 
+def test_a_block_whose_commit_is_refused_is_aborted(kafka, member):
+    config = kafka.client_config() | {"transactional.id": "x"}
+    with klamm.Producer(config) as first:  # the short timeout must not cover the coordinator's start
+        first.init_transactions()
+    with klamm.Producer(config | {"max.block.ms": 3000}) as producer, klamm.Consumer(member) as consumer:
+        producer.init_transactions()
+        kafka.hold_responses("TxnOffsetCommit")
+        with pytest.raises(errors.IllegalStateError, match="cannot commit"), producer.transaction():
+            producer.send("t", b"refused")
+            with pytest.raises(errors.KafkaTimeoutError):
+                producer.send_offsets_to_transaction({("t", 0): 1}, consumer.group_metadata())
+        kafka.release("TxnOffsetCommit")
+        producer.poll(0.5)  # the library accepts a commit once that response has arrived
+        with producer.transaction():
+            producer.send("t", b"kept")
+    assert kafka.values("t")[10:] == [b"kept"]
+
+
 def test_closing_frees_descriptors_without_the_garbage_collector(kafka):
     def use():
         with klamm.Producer(kafka.client_config()) as producer, klamm.Consumer(kafka.client_config()) as consumer:
