@@ -12,6 +12,7 @@ import math
 import os
 import sys
 import threading
+import traceback
 import warnings
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
@@ -78,6 +79,11 @@ class _TokenSource:
         except Exception as error:
             reason = f"{type(error).__name__}: {error}".replace("\0", "\\0")
             c.oauth_bearer_token_set_failure(out, reason.encode(errors="replace"))
+
+    def is_caller(self) -> bool:
+        """Says whether this thread fetches a token. A flag could be set too late for the garbage collector."""
+        entries = (_TokenSource.provide.__code__, _TokenSource._run.__code__)
+        return any(frame.f_code in entries for frame, _ in traceback.walk_stack(inspect.currentframe()))
 
     def _wait(self) -> object:
         if not inspect.isbuiltin(_thread.start_new_thread):  # gevent's thread would end with the library's
@@ -237,6 +243,8 @@ class Backend(abc.ABC):
         if loop and loop.is_running() and not at_exit:
             loop.call_soon_threadsafe(lambda: self.spawn(self._close_and_log(timeout)))
             return
+        if self._tokens and self._tokens.is_caller():
+            return  # closing would wait for this thread; the client keeps sending, and is closed at exit
         self.blocks = True
         self.driver.blocks = True
         run(self._close_and_log(timeout))

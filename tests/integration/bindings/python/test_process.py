@@ -310,6 +310,31 @@ def test_close_does_not_wait_for_a_stuck_token_callback(member):
     closed.set()
 
 
+def test_the_garbage_collector_may_find_a_client_on_its_token_thread(kafka):
+    program = """
+        import contextlib, faulthandler, gc, threading
+        class Extensions(dict):
+            def items(self):  # runs on the library's thread
+                dropped.wait()
+                gc.collect()
+                collected.set()
+                return super().items()
+        faulthandler.dump_traceback_later(30, exit=True)
+        gc.disable()
+        dropped, collected = threading.Event(), threading.Event()
+        config |= {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "max.block.ms": 500}
+        token = klamm.OAuthBearerToken("a", 2**32, extensions=Extensions())
+        cycle = [klamm.Producer(config, oauth_bearer_token_callback=lambda: token)]
+        with contextlib.suppress(klamm.errors.KafkaTimeoutError):
+            cycle[0].partitions_for("t")  # starts the login
+        cycle.append(cycle)
+        del cycle
+        dropped.set()
+        collected.wait()
+    """
+    assert "unclosed Producer" in script(kafka, program)
+
+
 def test_the_log_variable_shows_each_request_and_reports_a_wrong_value(kafka, monkeypatch):
     program = "with klamm.Producer(config) as p: p.send('t', 'tea')"
     monkeypatch.setenv("KLAMM_LOG", "debug")
