@@ -85,7 +85,7 @@ class ConsumerBackend(Backend):
 
         The listeners get the partitions that move, and may seek and commit. They run during a poll, unsubscribe() or
         close(), which raises their exceptions. on_partitions_lost defaults to on_partitions_revoked.
-        In klamm.aio they may be coroutines.
+        In klamm.aio they may be coroutines, and a poll waits for them even after its timeout.
 
         Raises KafkaError without group.id, and IllegalStateError after assign() or the other kind of subscription.
         """

@@ -51,6 +51,10 @@ class Listeners:
         if self._raised:
             raise self._raised.pop(0)
 
+    def raise_later(self, error: Exception) -> None:
+        """Keeps a poll's exception until the listeners are idle, even if that poll is cancelled."""
+        self._raised.insert(0, error)
+
     def _on_event(self, event: tuple[str, _library.Rows]) -> None:
         self.events += 1
         self.notify(event[0], _library.partitions_in(event[1]), may_extend=event[0] == "on_partitions_revoked")

@@ -176,7 +176,15 @@ class Reader:
                 await asyncio.sleep(0)  # a backlog must not starve other tasks
             while True:
                 was_blocked = self._blocked
-                records = self._take_now(handle, 1 if is_step else sys.maxsize, progress)
+                try:
+                    records = self._take_now(handle, 1 if is_step else sys.maxsize, progress)
+                except Exception as error:
+                    if self._may_end_poll():
+                        raise
+                    self.listeners.raise_later(error)
+                if not self._may_end_poll():
+                    await self._backend.driver.until(self._may_end_poll)
+                    continue
                 if is_step and (was_blocked or self._blocked):
                     deadline = monotonic() + max(timeout, _TIME_TO_FETCH)
                 if records or (progress and progress.offsets) or monotonic() >= deadline:
@@ -186,6 +194,10 @@ class Reader:
             return records
         finally:
             self._thread = None
+
+    def _may_end_poll(self) -> bool:
+        """As in Java, the code after a poll never runs during a listener. Both may write and commit one batch."""
+        return self.listeners.is_idle() or self._backend.is_closing
 
     def _take_now(self, handle: _library.Handle, limit: int, progress: _Progress | None) -> Records:
         backend, listeners = self._backend, self.listeners
@@ -210,10 +222,8 @@ class Reader:
         return self._decode() if self._decoder else list(self.cursor.taken)
 
     async def _wait(self, left: float) -> None:
-        backend, cursor, listeners = self._backend, self.cursor, self.listeners
-        if not listeners.is_idle():
-            await backend.driver.until(lambda: listeners.is_idle() or backend.is_closing, left)
-        elif self._blocked and isinstance(self._blocked[1], WouldBlock):  # the descriptor stays readable
+        backend, cursor = self._backend, self.cursor
+        if self._blocked and isinstance(self._blocked[1], WouldBlock):  # the descriptor stays readable
             lookup = self._blocked[1].future
             await backend.driver.until(lambda: lookup.done() or cursor.is_interrupted, min(left, 0.1))
         else:  # in slices, so that last-poll-seconds-ago tells an idle consumer from a stuck one

@@ -207,6 +207,36 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending):
     assert committed() == (4 if ending == "rebalance" else 3)
 
 
+@pytest.mark.parametrize("ending", ["timeout", "exception"])
+async def test_a_poll_ends_only_after_its_listener(member, ending):
+    def on_commit(offsets, error):
+        if not ended:
+            raise KeyError
+
+    async def on_partitions_revoked(partitions):
+        await asyncio.sleep(0.2)
+        ended.append(True)
+        raise ConnectionError
+
+    def start_listener(partitions):
+        started.append(True)
+        return on_partitions_revoked(partitions)
+
+    started, ended = [], []
+    async with aio.Consumer(member | {"enable.auto.commit": False, "group.protocol": "classic"}) as consumer:
+        consumer.subscribe(["t"])
+        await consumer.poll()
+        consumer.subscribe(["other"], on_partitions_revoked=start_listener)
+        with pytest.raises(ConnectionError):
+            while True:
+                if ending == "exception":  # each poll finds a callback that raises
+                    consumer.commit_async(on_commit=on_commit)
+                    await consumer.committed([("t", 0)])
+                with contextlib.suppress(KeyError):
+                    await consumer.poll(0)
+                assert started == ended
+
+
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 @pytest.mark.parametrize("listener", ["waits", "raises"])
 async def test_no_position_is_chosen_before_the_listener_has_succeeded(member, protocol, listener):
@@ -220,7 +250,9 @@ async def test_no_position_is_chosen_before_the_listener_has_succeeded(member, p
         consumer.subscribe(["t"], on_partitions_assigned=on_partitions_assigned)
         with contextlib.suppress(ConnectionError):
             while not consumer.assignment():
-                await consumer.poll(0.05)
+                with contextlib.suppress(TimeoutError):
+                    async with asyncio.timeout(0.05):
+                        await consumer.poll()
         for _ in range(3):  # a reset needs these round trips
             await consumer.committed([("t", 0)])
             await consumer.end_offsets([("t", 0)])
