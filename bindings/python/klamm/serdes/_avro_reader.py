@@ -3,7 +3,9 @@
 fastavro's reader is not safe for a topic's data: it overflows the C stack on deep nesting, and believes any count of
 empty items. It also fails on good records if a reader's union names a type that the writer's schema defines in place.
 """
+import contextlib
 import decimal
+import enum
 import functools
 import struct
 from collections.abc import Callable
@@ -13,7 +15,18 @@ from ._avro_logical import logical_class, rescaling, to_logical
 from ._avro_schema import NAMED, PACKED, RANGES, REALS, RECORDS, AvroSchema, Node, label_of, short_name
 from ._avro_writer import Branch
 from ._base import read_long
-from ._models import Choices, Convert, Loader, field_choices, has_literal, in_field, is_model, item_choices
+from ._models import (
+    Choices,
+    Convert,
+    Loader,
+    MapEntries,
+    field_choices,
+    has_literal,
+    has_mapping,
+    in_field,
+    is_model,
+    item_choices,
+)
 
 Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
 """Takes the data, a position, the depth and a cell with the number of values left. Returns a value and its end."""
@@ -146,6 +159,30 @@ def _enum(written: Node, wanted: Node, uses_default: bool) -> Step:
     return _choice("enum", steps)
 
 
+def _to_member(node: Node, union: list[Node], choices: Choices) -> Convert | None:
+    """Chooses an enum's class, if its bare symbol could be taken for another enum or for a string."""
+    classes: list[Any] = [kind for kind in choices if isinstance(kind, enum.EnumType)]
+    rivals = [short_name(label_of(branch)) for branch in union if branch["type"] in ("enum", "string")]
+    if not classes or len(classes) == len(rivals) == 1:
+        return None
+    own = [kind for kind in classes if kind.__name__ == short_name(node["name"])]
+    own = own or [kind for kind in classes if kind.__name__ not in rivals]
+
+    @functools.cache
+    def convert(symbol: str) -> Any:
+        members = {}
+        for kind in classes:
+            with contextlib.suppress(ValueError):
+                members[kind] = kind(symbol)
+        if len(found := members.keys() & own) == 1:
+            return members[found.pop()]
+        if members and str not in choices:
+            raise ValueError(f"the enum {node['name']} needs exactly one class of that name, with the value {symbol}")
+        return symbol
+
+    return convert
+
+
 def _to_underlying(written: Node, wanted: Node) -> Convert | None:
     promote = None if written["type"] == wanted["type"] else _PROMOTIONS[written["type"], wanted["type"]]
     return rescaling(written, wanted) or promote
@@ -182,6 +219,15 @@ def _models_for(record: Node, union: list[Node], choices: Choices) -> list[Any] 
     elif any(kind.__name__ == short_name(label_of(other)) for kind in models for other in union):
         return None
     return models if len(models) < 2 or all(map(has_literal, models)) else None
+
+
+def _has_rival(kind: Any, record: Node, union: list[Node], choices: Choices) -> bool:
+    """Says whether a record that belongs to a class could be taken for another class, or for a map."""
+    if sum(map(is_model, choices)) > 1:
+        return True
+    types = [branch["type"] for branch in union]
+    is_only_record = sum(name in RECORDS for name in types) == 1
+    return has_mapping(choices) and (kind.__name__ == short_name(record["name"]) or (is_only_record and "map" in types))
 
 
 def _sources(written: Node, wanted: Node) -> dict[str, Node]:
@@ -263,7 +309,8 @@ class Decoder:
             return self._model(written, wanted, union, choices)
         if kind == "enum":
             uses_default = not self._for_encoder
-            return self._once((id(written), id(wanted)), lambda: _enum(written, wanted or written, uses_default))
+            step = self._once((id(written), id(wanted)), lambda: _enum(written, wanted or written, uses_default))
+            return _converted(step, _to_member(wanted, union, choices) if wanted else None)
         if kind == "array":
             items = self._writer.node(written["items"])
             item = self._compile(items, wanted and wanted["items"], item_choices(choices, of_map=False))
@@ -271,7 +318,8 @@ class Decoder:
             return _blocks(item, packed=PACKED.get(items["type"]) if is_same else None)
         if kind == "map":
             item = self._compile(written["values"], wanted and wanted["values"], item_choices(choices, of_map=True))
-            return _blocks(item, _scalar({"type": "string"} if wanted else _DROPPED_TEXT))
+            step = _blocks(item, _scalar({"type": "string"} if wanted else _DROPPED_TEXT))
+            return _converted(step, MapEntries if has_mapping(choices) and any(map(is_model, choices)) else None)
         if wanted is None:
             return _scalar(_DROPPED_TEXT if kind == "string" else written)
         step = _read_rest if kind == "bytes" and written is self._writer.root else _scalar(written)
@@ -290,7 +338,7 @@ class Decoder:
         if models is None:
             return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
         step = self._once((id(written), id(wanted), *models), lambda: self._record(written, wanted, models or []))
-        is_chosen = len(models) == 1 < sum(map(is_model, choices))
+        is_chosen = wanted and len(models) == 1 and _has_rival(models[0], wanted, union, choices)
         return _converted(step, Loader(models[0]).load if is_chosen else None)
 
     def _default(self, field: Node, choices: Choices) -> Step:
@@ -300,6 +348,8 @@ class Decoder:
 
     def _record(self, written: Node, wanted: Node | None, models: list[Any]) -> Step:
         hints = {name: choices for kind in models for name, choices in field_choices(kind).items()}
+        if len(models) > 1:  # a literal chooses the class later, and each class may have its own enums
+            hints = {name: tuple(k for k in hints[name] if not isinstance(k, enum.EnumType)) for name in hints}
         targets, fields = _sources(written, wanted) if wanted else {}, []
         for field in written["fields"]:
             name, kind = map(targets.get(field["name"], {}).get, ("name", "type"))

@@ -192,6 +192,18 @@ def _choose_record(records: list[Node], value: Any) -> str | None:
     return found[0] if found else None
 
 
+def _order_for_member(member: enum.Enum, enums: list[Node], labels: list[str]) -> list[str]:
+    """Returns the types to try. The enum with the name of the member's class comes first, and excludes other enums."""
+    named = [node for node in enums if short_name(node["name"]) == type(member).__name__]
+    found = [node["name"] for node in named or enums if member.value in node["symbols"]]
+    if len(found) > 1:
+        raise Mismatch(f"the value fits {' and '.join(found)}: pass a tuple of the enum's name and the value")
+    if not named:
+        return labels
+    names = set(map(label_of, enums))
+    return [*map(label_of, named), *(label for label in labels if label not in names)]
+
+
 class _Compiler:
     def __init__(self, schema: AvroSchema) -> None:
         self._schema = schema
@@ -252,6 +264,8 @@ class _Compiler:
         labels = list(map(label_of, nodes))
         branches = dict(zip(labels, map(self.compile, nodes)))
         records = [node for node in nodes if node["type"] in RECORDS]
+        sizes = {label_of(node): len(node["fields"]) for node in records}
+        enums = [node for node in nodes if node["type"] == "enum"]
         others = [label for label, node in zip(labels, nodes) if node["type"] not in RECORDS]
         only = (set(labels) - {"null"}).pop() if len(set(labels) - {"null"}) == 1 else None
 
@@ -268,10 +282,12 @@ class _Compiler:
             label = only
             if records and not label and (isinstance(value, Mapping) or is_model(type(value))):
                 label = _choose_record(records, value)
+                if type(value) is NamedFields and label and len(records) > 1 and len(value) < sizes[label]:
+                    value = value.with_subclass_fields()
             if label:
                 return indexes[label] + branches[label](value)
             reason = None
-            for label in others:
+            for label in _order_for_member(value, enums, others) if isinstance(value, enum.Enum) else others:
                 try:
                     return indexes[label] + branches[label](value)
                 except WrongClass:

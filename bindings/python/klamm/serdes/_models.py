@@ -96,29 +96,59 @@ def unique_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
     return result
 
 
-class NamedFields(dict[str, Any]):
-    """The fields of a model, with the name of its class or record."""
+class MapEntries(dict[str, Any]):
+    """An Avro map, which a union must not take for a model's fields."""
 
-    def __init__(self, name: str, fields: dict[str, Any]) -> None:
+
+class NamedFields(dict[str, Any]):
+    """The dumped fields of a nested model, with the model and the annotation of the field that holds it."""
+
+    def __init__(self, model: Any, hint: Any, fields: dict[str, Any]) -> None:
         super().__init__(fields)
-        self.name = name
+        self.name = type(model).__name__
+        self._model, self._hint = model, hint
+
+    def with_subclass_fields(self) -> Any:
+        """Adds the fields that pydantic has dropped because the annotation names only a base class."""
+        kind, declared = type(self._model), _types_in(self._hint)
+        if kind in declared or not any(base in declared for base in filter(is_model, kind.__mro__)):
+            return self
+        return named_fields_of(self._model) | self
+
+
+def _types_in(hint: Any, outer: Choices = ()) -> list[Any]:
+    hint = _unwrapped(hint)
+    arguments = () if hint in outer else typing.get_args(hint)  # an alias may be recursive
+    return [hint, *(found for argument in arguments for found in _types_in(argument, (*outer, hint)))]
 
 
 def named_fields_of(value: Any) -> Any:
-    return _with_names(value, fields_of(value)) if is_pydantic(value) else fields_of(value)
+    return _with_names(value, fields_of(value), None) if is_pydantic(value) else fields_of(value)
 
 
-def _with_names(value: Any, dumped: Any) -> Any:
+def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
     """Restores the names of the nested classes, which pydantic's model_dump() drops."""
     if isinstance(value, (list, tuple)) and isinstance(dumped, (list, tuple)) and len(value) == len(dumped):
-        return list(map(_with_names, value, dumped))
+        return [_with_names(item, dumped_item, hint) for item, dumped_item in zip(value, dumped)]
     if isinstance(dumped, dict) and isinstance(value, abc.Mapping):
-        return {key: _with_names(value.get(key), item) for key, item in dumped.items()}
+        return {key: _with_names(value.get(key), item, hint) for key, item in dumped.items()}
     if not isinstance(dumped, dict) or not is_model(type(value)):
         return dumped
-    names = {field.serialization_alias: name for name, field in getattr(type(value), "model_fields", {}).items()}
-    fields = {key: _with_names(getattr(value, names.get(key) or key, None), item) for key, item in dumped.items()}
-    return NamedFields(type(value).__name__, fields)
+    sources, fields = _dumped_fields(value.__class__), {}
+    for key, item in dumped.items():
+        name, annotation = sources.get(key, (key, None))
+        fields[key] = _with_names(getattr(value, name, None), item, annotation)
+    return NamedFields(value, hint, fields)
+
+
+@functools.lru_cache(1024)
+def _dumped_fields(kind: Any) -> dict[str, tuple[str, Any]]:
+    """Returns the attribute and the annotation for each key in a model's dump."""
+    if is_pydantic(kind):
+        return {f.serialization_alias or name: (name, f.annotation) for name, f in kind.model_fields.items()}
+    with contextlib.suppress(Exception):  # writing does not need annotations that can be resolved
+        return {name: (name, hint) for name, hint, _ in _fields(kind)}
+    return {}
 
 
 class LongNumber(float):
@@ -159,6 +189,15 @@ def _load_json_int(value: Any) -> Any:
     return _load_scalar(int, decimal.Decimal(str(value)) if is_whole_float else value)
 
 
+def _key_loader(kind: Any, load: Convert) -> Convert:
+    """Parses a number first, because the keys of JSON and Avro are strings."""
+    if kind in (int, float):
+        return typing.cast(Convert, kind)
+    if isinstance(kind, enum.EnumType) and issubclass(kind, int):
+        return lambda key: load(int(key))
+    return load
+
+
 def _checked(value: Any, kind: type) -> Any:
     if not isinstance(value, kind):
         raise expected(kind.__name__, value)
@@ -172,8 +211,8 @@ def _stands_for(choice: Any, value: Any) -> bool:
 
 
 def _load_enum(kind: Any, value: Any) -> Any:
-    member = kind(value)
-    if member.value == value and not _stands_for(member, value):
+    member = kind(_checked(value, kind) if isinstance(value, enum.Enum) else value)
+    if member is not value and member.value == value and not _stands_for(member, value):
         raise expected(kind.__name__, value)
     return member
 
@@ -238,6 +277,35 @@ def field_choices(kind: Any) -> dict[str, Choices]:
     return found | {name: choices_of(hint) for name, hint, _ in _fields(kind)}
 
 
+def has_mapping(choices: Choices) -> bool:
+    kinds = [typing.get_origin(hint) or hint for hint in choices]
+    return any(isinstance(kind, type) and issubclass(kind, abc.Mapping) for kind in kinds)
+
+
+def _letters(title: str) -> str:
+    """Java's generator gives the class OrderPaid the title "Order Paid"."""
+    return "".join(filter(str.isalnum, title.rpartition(".")[2])).lower()
+
+
+def _has_title(kind: Any, title: str) -> bool:
+    return _letters(kind.__name__) == _letters(title) or getattr(kind, "model_config", {}).get("title") == title
+
+
+def _members(hint: Any) -> list[Any]:
+    hint = _unwrapped(hint)
+    return [found for part in typing.get_args(hint) for found in _members(part)] if is_union(hint) else [hint]
+
+
+def types_for_title(into: Any, title: str) -> list[Any]:
+    """Returns the types of a union that an object with this title may become."""
+    hints = _members(into)
+    models = list(filter(is_model, hints))
+    if len(models) < 2 or all(map(has_literal, models)):
+        return hints
+    named = [kind for kind in models if _has_title(kind, title)]
+    return [hint for hint in hints if hint in named or hint is NoneType or not (named or hint in models)]
+
+
 def has_literal(kind: Any) -> bool:
     return any(typing.get_origin(hint) is typing.Literal for _, hint, _ in _fields(kind))
 
@@ -272,7 +340,7 @@ class Loader:
             return self._models.get(kind) or self._dataclass(kind)
         if kind in (dict, abc.Mapping):
             key, item = map(self._compile, arguments or (Any, Any))
-            key = int if arguments[:1] == (int,) else key  # JSON's keys are strings
+            key = _key_loader(_unwrapped(arguments[0]), key) if arguments else key
             return lambda value: unique_dict([(key(k), item(v)) for k, v in _checked(value, dict).items()])
         if kind in (list, set, frozenset, abc.Sequence) or (kind is tuple and arguments[1:] == (...,)):
             item, make = self._compile(arguments[0] if arguments else Any), list if kind is abc.Sequence else kind
@@ -297,6 +365,8 @@ class Loader:
         return load
 
     def _union(self, hints: list[Any]) -> Convert:
+        if real_class(datetime.datetime) in hints:  # it would take a date's text for midnight
+            hints = sorted(hints, key=lambda hint: hint is not real_class(datetime.date))
         others = [self._compile(hint) for hint in hints if hint is not NoneType]
         models = {hint: self._compile(hint) for hint in hints if is_model(hint)}
         rest = [self._compile(hint) for hint in hints if not is_model(hint)]
@@ -308,10 +378,10 @@ class Loader:
             if len(others) == 1:
                 return others[0](value)
             if type(value) is dict and (fitting := [kind for kind in models if _fits(kind, value)]):
-                exact = [kind for kind in fitting if value.keys() == {field[0] for field in _fields(kind)}] or fitting
-                if len(exact) > 1:
-                    raise Mismatch(f"the value fits more than one of {names}")
-                return models[exact[0]](value)
+                best = [kind for kind in fitting if value.keys() <= {field[0] for field in _fields(kind)}] or fitting
+                if len(best) > 1:
+                    raise Mismatch(f"the value fits more than one of {names}: give each class a Literal field")
+                return models[best[0]](value)
             for convert in rest:
                 with contextlib.suppress(ValueError, ArithmeticError):
                     return convert(value)

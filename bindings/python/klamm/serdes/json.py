@@ -1,6 +1,7 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
 import _thread
 import concurrent.futures
+import contextlib
 import datetime
 import decimal
 import enum
@@ -11,14 +12,24 @@ import math
 import re
 import sys
 import uuid
-from typing import Any, TypeVar, overload
+from typing import Any, NoReturn, TypeVar, Union, overload
 
 from .._native import call_with_stack_size
 from .._types import Config
 from ..errors import RegistryUnavailableError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
 from ._json_validator import Validator
-from ._models import Convert, Loader, LongNumber, fields_of, is_pydantic, unique_dict
+from ._models import (
+    Convert,
+    Loader,
+    LongNumber,
+    Mismatch,
+    fields_of,
+    is_pydantic,
+    is_union,
+    types_for_title,
+    unique_dict,
+)
 from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, SchemaRegistry, as_schema
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
@@ -88,6 +99,19 @@ def _encode(value: Any) -> str:
     return text
 
 
+def _title_of_class(schema: Schema) -> str | None:
+    """Returns the title of a schema that describes one class of objects."""
+    with contextlib.suppress(ValueError, RecursionError):  # reading needs no valid schema
+        root = json.loads(schema.text)
+        if isinstance(root, dict) and "properties" in root and not root.keys() & {"oneOf", "anyOf", "if"}:
+            return title if isinstance(title := root.get("title"), str) else None
+    return None
+
+
+def _refuse(title: str, *_: object) -> NoReturn:
+    raise Mismatch(f"the schema {title} needs exactly one class of that name")
+
+
 def _validator(schema: Schema, imports: Imports) -> Validator:
     with parsing_schema():
         return Validator(schema.text, {name: text for name, text, _ in imports})
@@ -147,7 +171,7 @@ class JsonSerializer(SchemaSerializer):
 class JsonDeserializer(SchemaDeserializer[_T]):
     """Reads JSON, like Java's KafkaJsonSchemaDeserializer. It does not validate values against their schema.
 
-    into: a dataclass, a pydantic model, or a union of those. By default, objects are dicts.
+    into: a dataclass, a pydantic model, or a union of those with the schemas' titles. By default, objects are dicts.
 
     The constructor sends nothing. It raises TypeError if `into` has an unsupported annotation.
     """
@@ -169,5 +193,11 @@ class JsonDeserializer(SchemaDeserializer[_T]):
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         if is_pydantic(self._into):
             return lambda data, header: self._into.model_validate_json(data)
-        load, decode = self._loader.load, _decode_exactly if self._loader.needs_digits else _decode
+        loader = self._loader
+        if is_union(self._into) and (title := _title_of_class(writer.schema)):
+            types = types_for_title(self._into, title)
+            if types in ([], [type(None)]):
+                return functools.partial(_refuse, title)
+            loader = Loader(Union[tuple(types)], is_json=True)
+        load, decode = loader.load, _decode_exactly if loader.needs_digits else _decode
         return lambda data, header: load(decode(data.decode()))

@@ -295,6 +295,74 @@ def test_a_record_keeps_its_type_whatever_the_writers_union_holds(registry, carr
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize("base", [enum.Enum, enum.StrEnum])
+def test_enums_with_equal_symbols_keep_their_type(registry, carry, style, base):
+    Shirt, Shoe, Hat = (base(name, {"SMALL": "S"}) for name in ("Shirt", "Shoe", "Hat"))
+    Row = model(style, "Row", a=Shirt | Shoe | str)
+    writer = AvroSerializer(registry, record("Row", a=["string", SIZE | {"name": "a.Shirt"}, SIZE | {"name": "Shoe"}]))
+    reader = AvroDeserializer(registry, into=Row)
+    for value in (Shoe.SMALL, Shirt.SMALL, "S"):
+        assert repr(carry(writer, Row(a=value), reader).a) == repr(value)
+    assert carry(writer, {"a": ("Shoe", "L")}, reader).a == "L"
+    for value, reason in ((Hat.SMALL, "fits a.Shirt and Shoe"), (Shoe.SMALL, "Shoe needs exactly one")):
+        with pytest.raises(errors.SerializationError, match=reason):
+            carry(writer, {"a": value}, AvroDeserializer(registry, into=model(style, "Row", a=Shirt)))
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize("mapping", [dict, dict[str, str], collections.abc.Mapping[str, str]])
+def test_a_map_and_a_record_keep_their_type(registry, carry, style, mapping):
+    Home = model(style, "Home", city=str)
+    schema = record("Row", a=[record("Home", city="string"), {"type": "map", "values": "string"}])
+    writer = AvroSerializer(registry, schema)
+    hint = Home | mapping
+    if style == "pydantic" and mapping is dict:  # pydantic itself would prefer the model
+        hint = Annotated[dict | Home, pydantic.Field(union_mode="left_to_right")]
+    reader = AvroDeserializer(registry, into=model(style, "Row", a=hint))
+    for branch in (("map", {"city": "Ulm", "zip": "1"}), ("map", {"city": "Ulm"}), ("Home", Home(city="Ulm"))):
+        found = carry(writer, {"a": branch}, reader).a
+        assert found == branch[1] and type(found) is type(branch[1])
+
+
+def test_a_pydantic_subclass_that_names_a_record_keeps_its_fields(registry, carry):
+    Event = model("pydantic", "Event", id=int)
+    Paid = pydantic.create_model("Paid", __base__=Event, amount=int)
+    Log, paid = model("pydantic", "Log", events=list[Event], last=Event), Paid(id=1, amount=5)
+    union = [record("Paid", id="int", amount=("int", 0)), record("Event", id="int")]
+    writer = AvroSerializer(registry, record("Log", events=array(union), last="Event"))
+    found = carry(writer, Log(events=[paid], last=paid), AvroDeserializer(registry))
+    assert found == {"events": [{"id": 1, "amount": 5}], "last": {"id": 1}}
+
+
+def test_a_json_event_keeps_its_type(registry):
+    def read(schema, into, **value):
+        context = SerializationContext(uuid.uuid4().hex)
+        data = JsonSerializer(registry, schema | {"properties": {}}).serialize(value, context)
+        return JsonDeserializer(registry, into=into).deserialize(data, context)
+
+    Paid = dataclasses.make_dataclass("OrderPaid", [("id", int), ("coupon", str, "")])
+    Lost = model("pydantic", "Lost", id=int)
+    for title, kind in (("shop.OrderPaid", Paid), ("Order Paid", Paid), ("Lost", Lost)):
+        assert read({"title": title}, Paid | Lost, id=1) == kind(id=1)
+    for schema, reason in (({"title": "Sent"}, "Sent needs exactly one"), ({}, "more than one")):
+        with pytest.raises(errors.SerializationError, match=reason):
+            read(schema, Paid | Lost, id=1)
+    assert read({"title": "Sent"}, Paid | Lost | dict, id=1) == {"id": 1}
+    assert read({"title": "Event", "anyOf": [{}]}, Paid | Lost, id=1, coupon="a") == Paid(1, "a")
+    On, Off = (model("dataclass", name, kind=Literal[name]) for name in ("On", "Off"))
+    assert read({"title": "Event"}, On | Off, kind="Off") == Off("Off")
+
+
+@pytest.mark.parametrize(
+    "into, value",
+    [(list[datetime | date], [date(2026, 1, 2), datetime(2026, 1, 2)]), (dict[float, int], {1.5: 1})]
+    + [(dict[socket.AddressFamily, int], {socket.AF_INET: 1})],
+)
+def test_json_reads_back_what_it_has_written_as_text(registry, carry, into, value):
+    assert repr(carry(JsonSerializer(registry, {}), value, JsonDeserializer(registry, into=into))) == repr(value)
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
 def test_a_class_may_ask_for_the_underlying_type(registry, carry, style):
     Row = model(style, "Row", at=list[int], id=str, day=int, price=float)
     old = record("R", at=array(TIME), id=UUID, price=MONEY)
