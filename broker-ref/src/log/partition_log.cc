@@ -118,6 +118,12 @@ SequenceVerdict PartitionLog::checkProducer(const StampedBatch& batch, const App
   if (batch.marker) return {.error = producers_->checkMarker(*batch.marker, options.isV2Marker)};
   SequenceVerdict verdict;
   if (options.origin == AppendOrigin::Client) verdict = producers_->check(batch.header);
+  if (verdict.error && producers_->mayFollowCleanedBatches(batch.header, history_.replacedBelow)) {
+    // This replica cannot know when the producer last wrote, so it goes by the timestamp, as Kafka always does.
+    const std::int64_t wroteAt = config_.ages.backdate(producers_->all().at(batch.header.producerId).lastTimestamp);
+    if (wroteAt <= options.nowMillis - config_.producerIdExpirationMs)
+      verdict = producers_->checkAsUnknown(batch.header);
+  }
   if (verdict.error || verdict.duplicate) return verdict;
   return {.error = producers_->checkTransaction(batch.header, options.guard)};
 }
