@@ -4,9 +4,49 @@
 #include <utility>
 
 namespace klamm::broker {
+namespace {
+
+struct ReadRange {
+  std::int64_t from;
+  std::int64_t upTo;
+};
+
+/// Narrows a read so that it starts with records and ends before the cleaner's next placeholder. kafkajs never gets
+/// past a response with only empty batches, and kafka-go crashes on two in a row. If no record follows, the last empty
+/// batch remains, to move the consumer to the end.
+[[nodiscard]] ReadRange withoutPlaceholders(log::PartitionLog& log, ReadRange range, std::uint64_t maxBytes) {
+  constexpr int kMaxScannedBatches = 20'000;  // limits the time on the loop
+  const std::int64_t compactedBelow = log.compactionHistory().replacedBelow;
+  if (range.from < log.logStartOffset() || range.from >= std::min(range.upTo, compactedBelow)) return range;
+  std::int64_t next = range.from;
+  std::uint64_t bytes = 0;
+  int scanned = 0;
+  const auto scan = [&](const record::BatchHeader& batch) {
+    if (batch.lastOffset() >= range.upTo) return false;
+    const bool isPlaceholder = batch.count == 0 && !batch.hasProducerId();
+    if (scanned == kMaxScannedBatches || (bytes > 0 && isPlaceholder)) {
+      range.upTo = batch.baseOffset;
+      return false;
+    }
+    ++scanned;
+    if (bytes == 0) range.from = next;
+    if (batch.count > 0) bytes += batch.sizeInBytes();
+    next = batch.nextOffset();
+    return bytes == 0 || (bytes < maxBytes && next < compactedBelow);
+  };
+  // Each turn scans one segment. The read itself reports any damage.
+  for (std::int64_t start = -1; bytes == 0 && start < next;) {
+    start = next;
+    (void)log.readWhile(start, scan);
+  }
+  return range;
+}
+
+}  // namespace
 
 FetchedPartition PartitionReader::readLog(Partition& partition, const FetchPartition& wanted, std::int64_t upTo,
-                                          std::uint64_t budget, bool minOneMessage, bool listsAborted) {
+                                          std::uint64_t budget, bool minOneMessage,
+                                          std::optional<IsolationLevel> isolation) {
   log::PartitionLog& log = partition.log();
   FetchedPartition result{.highWatermark = log.highWatermark(),
                           .lastStableOffset = log.lastStableOffset(),
@@ -23,7 +63,9 @@ FetchedPartition PartitionReader::readLog(Partition& partition, const FetchParti
     }
   }
   const auto limit = std::min<std::uint64_t>(budget, static_cast<std::uint64_t>(std::max(0, wanted.maxBytes)));
-  auto read = log.read(wanted.fetchOffset, limit, upTo, minOneMessage, listsAborted);
+  ReadRange range{wanted.fetchOffset, upTo};
+  if (isolation && (limit > 0 || minOneMessage)) range = withoutPlaceholders(log, range, limit);
+  auto read = log.read(range.from, limit, range.upTo, minOneMessage, isolation == IsolationLevel::ReadCommitted);
   if (!read) {
     if (read.error().code() != ErrorCode::OffsetOutOfRange)
       logger_.error("{}: fetch at {}: {}", log.name(), wanted.fetchOffset, read.error().context());
@@ -31,7 +73,7 @@ FetchedPartition PartitionReader::readLog(Partition& partition, const FetchParti
   }
   result.records = std::move(read->records);
   result.aborted = std::move(read->aborted);
-  result.isLimited = read->isLimited;
+  result.isLimited = read->isLimited || range.upTo < upTo;
   return result;
 }
 
@@ -61,8 +103,7 @@ FetchedPartition PartitionReader::readForConsumer(Partition& partition, const Fe
   const std::int32_t nearer = partition.inSync().readReplica(params.nearerBrokers, wanted.fetchOffset);
   const std::int64_t upTo =
       params.isolation == IsolationLevel::ReadCommitted ? partition.lastStableOffset() : partition.highWatermark();
-  FetchedPartition result = readLog(partition, wanted, nearer >= 0 ? 0 : upTo, budget, minOneMessage,
-                                    params.isolation == IsolationLevel::ReadCommitted);
+  FetchedPartition result = readLog(partition, wanted, nearer >= 0 ? 0 : upTo, budget, minOneMessage, params.isolation);
   result.isUncommitted = upTo < partition.logEndOffset();
   // A follower that lacks the offset may simply be lagging. It therefore makes the consumer reset its position only if
   // the offset is below the log start.

@@ -99,8 +99,10 @@ class PartitionReader {
   [[nodiscard]] ReplicationThrottle& throttle() noexcept { return throttle_; }
 
  private:
+  /// `isolation` is set for a consumer. Without it, returns the batches as they are stored.
   [[nodiscard]] FetchedPartition readLog(Partition& partition, const FetchPartition& wanted, std::int64_t upTo,
-                                         std::uint64_t budget, bool minOneMessage, bool listsAborted = false);
+                                         std::uint64_t budget, bool minOneMessage,
+                                         std::optional<IsolationLevel> isolation = std::nullopt);
 
   net::Loop& loop_;
   Log logger_;

@@ -111,6 +111,36 @@ TEST_F(Cleaning, TruncateWhileCleaning) {
   interruptEverywhere(recreate, [&] { EXPECT_EQ(contentOf(host(0)), "1:d=1 2:c=2 3:e=1"); });
 }
 
+TEST_F(Cleaning, AConsumerGetsAPlaceholderOnlyIfNoRecordFollows) {
+  std::int32_t epoch = 0;
+  for (const char* batch : {"a=1", "a=2", "b=1", "c=1", "a=3", "a=4", "a=5"}) {
+    log::test::store(host(0), keyed(batch), epoch);
+    ++epoch;
+  }
+  ASSERT_TRUE(host(0).roll(kNow));
+  startCleaner();
+  loop_.advance(Millis(1000));
+  const auto batchesFrom = [this](std::int64_t offset, const FetchParams& params = {}, std::int32_t maxBytes = 1000) {
+    fetched_.clear();
+    fetch(params, offset, maxBytes);
+    std::vector<std::int64_t> offsets;
+    record::BatchReader reader(fetched_.at(0).at(0).records.buffer());
+    while (const auto batch = reader.next().value()) offsets.push_back(batch->header().baseOffset);
+    return offsets;
+  };
+  EXPECT_THAT(batchesFrom(0), ElementsAre(2, 3));
+  EXPECT_THAT(batchesFrom(0, {}, /*maxBytes=*/0), ElementsAre(2));
+  EXPECT_THAT(batchesFrom(4), ElementsAre(6));
+  EXPECT_THAT(batchesFrom(0, {.replicaId = kDebuggingConsumer}), ElementsAre(0, 1, 2, 3, 4, 5, 6));
+  ASSERT_TRUE(host(0).truncateTo(6));
+  EXPECT_THAT(batchesFrom(4), ElementsAre(5)) << "the position must reach the high watermark";
+  ASSERT_TRUE(host(0).roll(kNow));
+  log::test::store(host(0), keyed("d=1"), epoch);
+  EXPECT_THAT(batchesFrom(4), ElementsAre(6)) << "from the next segment";
+  ASSERT_TRUE(host(0).truncateTo(6));
+  EXPECT_THAT(batchesFrom(0, {.maxWait = Millis(500), .minBytes = 300}), ElementsAre(2, 3)) << "without a wait";
+}
+
 TEST_F(Cleaning, SegmentsCanExpireWhileTheyAreCleaned) {
   const auto expire = [&] {
     ASSERT_TRUE(manager_->deleteRecords(kOrders, 3));
