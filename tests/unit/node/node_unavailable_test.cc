@@ -159,7 +159,6 @@ class FetchingFollower : public UnavailablePartition {
                           .logs = context.logs,
                           .peers = peers,
                           .disk = disk_,
-                          .worker = worker_,
                           .log = {}},
                          kPeer};
 };
