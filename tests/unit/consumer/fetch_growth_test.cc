@@ -51,6 +51,7 @@ class GrowingFetches : public ::testing::Test {
     std::int64_t otherEnd = 0;  ///< the high watermark of partition 1, for which the response has no room
     bool polls = true;
     std::size_t valueSize = 10;
+    std::int32_t throttleMs = 0;
   };
 
   void start(std::int32_t budget = 8000, std::int32_t maxBytes = 50000) {
@@ -84,6 +85,7 @@ class GrowingFetches : public ::testing::Test {
     auto response =
         responseWith(0, BufferChain(makeBatch({.baseOffset = offset_++, .valueSize = how.valueSize})), how.end);
     response.responses[0].partitions.push_back({.partitionIndex = 1, .highWatermark = how.otherEnd});
+    response.throttleTimeMs = how.throttleMs;
     fixture_->clock.advance(how.wait);
     call().onResponseBegun(frameOf(response, kWithNames).view().first(8), kWithNames);
     fixture_->clock.advance(how.transfer);
@@ -154,6 +156,16 @@ TEST_F(GrowingFetches, StartOverAfterATimeout) {
   take().fail(ErrorCode::RequestTimedOut);
   fixture_->advance(100ms);
   for (const auto& partition : request().topics.at(0).partitions) EXPECT_EQ(partition.partitionMaxBytes, 1000);
+}
+
+TEST_F(GrowingFetches, StartOverWhenThrottled) {
+  start();
+  EXPECT_EQ(respond({}), 2000);
+  EXPECT_EQ(respond({.throttleMs = 1}), 1000);
+  EXPECT_EQ(respond({}), 2000);
+  take().respond({.throttleTimeMs = 1, .sessionId = 1});  // Apache Kafka leaves out all partitions
+  (void)fixture_->poll();
+  EXPECT_EQ(request().topics.at(0).partitions.at(0).partitionMaxBytes, 1000);
 }
 
 TEST_F(GrowingFetches, KeepALimitThatTheUserHasSet) {

@@ -375,6 +375,7 @@ Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result
     return result;
   }
   broker.retryAt = {};
+  result.isThrottled = response->throttleTimeMs > 0;
   result.timing = measure(broker, *requested, now);
   bool isAccepted = true;  // onPreview() has already advanced the session
   if (!wasPreviewed) isAccepted = session.onResponse(*response);
@@ -419,10 +420,14 @@ bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, 
   AssignedPartitions& partitions = subscriptions.partitions();
   bool refresh = result.wantsNewMetadata;
   if (result.lostNode >= 0) applyLostResponse(result, partitions);
+  if (result.isThrottled) {
+    // Apache Kafka returns no records if they would exceed the quota, so a grown fetch might never succeed.
+    for (PartitionState* state : partitions.marked()) state->grownLimit = 0;
+  }
   for (const auto& [name, incarnation] : result.firstReads) {
     if (PartitionState* state = partitions.edit(name, incarnation)) state->tieToTopic();
   }
-  const bool adapts = settings_.growthBudget > 0 && main_ == nullptr;
+  const bool adapts = settings_.growthBudget > 0 && main_ == nullptr && !result.isThrottled;
   Samples samples;
   for (PartitionResult& partition : result.partitions) {
     PartitionState* state = partitions.edit(partition.name, partition.incarnation);

@@ -117,6 +117,7 @@ class Fetcher {
     FirstReads firstReads = {};    ///< those without an error, even if the response omits them as idle
     client::NodeId lostNode = -1;  ///< the broker whose response was lost, or -1
     bool timedOut = false;
+    bool isThrottled = false;
     bool wantsNewMetadata = false;  ///< a top-level error suggests stale metadata
     FetchTiming timing = {};
     TimePoint sentAt = {};
