@@ -195,11 +195,25 @@ TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
+  ++fixture.broker.generation;
   fixture.broker.committed[kT0] = {3, {}, ""};
   fixture.broker.silent = false;
   fixture.expireFetches();
   EXPECT_TRUE(fixture.poll().empty()) << "this poll takes the assignment and checks the topic";
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+}
+
+TEST(RecreatedTopic, ContinuesAtAnotherMembersCommitThatEqualsOurOldPosition) {
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
+  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  fixture.broker.silent = true;
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.recreate();
+  fixture.broker.generation += 2;
+  fixture.broker.committed[kT0] = {3, {}, ""};
+  fixture.broker.silent = false;
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), Offsets{3});
 }
 
 TEST(RecreatedTopic, IsNotMistakenForTheOldOneIfItsBatchesHaveTheSameOffsets) {

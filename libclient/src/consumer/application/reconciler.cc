@@ -141,7 +141,8 @@ void Reconciler::releaseRevoked() {
   }
   kStates.move(step_, Step::Assign);
   if (current_.event.revokesAll) membership_.hasAssignment = false;
-  shared_.subscriptions.dropRevoked();
+  const std::optional<GroupAssignment>& next = current_.event.assignment;
+  shared_.subscriptions.dropRevoked(next ? next->member.generationId : membership_.member.generationId);
   if (!current_.event.revokesAll) return;
   KLAMM_CHECK(shared_.subscriptions.assignedCount() == 0);
   shared_.fetched.clear();
@@ -156,7 +157,7 @@ void Reconciler::applyAssignment() {
     if (applies) {
       KLAMM_CHECK(shared_.subscriptions.isByGroup());
       membership_.member = assignment->member;
-      shared_.subscriptions.assignByGroup(assignment->assigned.partitions);
+      shared_.subscriptions.assignByGroup(assignment->assigned.partitions, assignment->member.generationId);
     }
     kStates.move(step_, Step::Acknowledge);
     if (!applies) return;

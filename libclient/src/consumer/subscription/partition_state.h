@@ -76,6 +76,8 @@ struct PartitionState {
   /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
   /// this one returns.
   std::optional<SavedPosition> beforeIdChange = {};
+  /// The generation or member epoch in which the partition was added or, later, revoked.
+  std::int32_t generation = -1;
   std::int64_t nextFetch = 0;
   std::int32_t sessionNode = -1;    ///< the broker whose fetch session wants the partition, or -1
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher

@@ -143,9 +143,10 @@ bool SubscriptionState::matchTopics(const std::vector<std::string>& all) {
   return true;
 }
 
-PartitionState SubscriptionState::makeState(const TopicPartition& partition) {
+PartitionState SubscriptionState::makeState(const TopicPartition& partition, std::int32_t generation) {
   PartitionState state;
   state.name = std::make_shared<const TopicPartition>(partition);
+  state.generation = generation;
   if (const auto before = revoked_.find(partition); before != revoked_.end()) state.log = before->second.log;
   if (const auto awaited = awaitedEpochs_.extract(partition)) state.awaitedEpoch = awaited.mapped();
   state.incarnation = nextIncarnation_;
@@ -153,10 +154,10 @@ PartitionState SubscriptionState::makeState(const TopicPartition& partition) {
   return state;
 }
 
-void SubscriptionState::assignByGroup(const TopicPartitions& partitions) {
+void SubscriptionState::assignByGroup(const TopicPartitions& partitions, std::int32_t generation) {
   AssignedPartitions::States added;
   for (const TopicPartition& partition : partitions) {
-    if (partitions_.find(partition) == nullptr) added.try_emplace(partition, makeState(partition));
+    if (partitions_.find(partition) == nullptr) added.try_emplace(partition, makeState(partition, generation));
   }
   partitions_.replace(partitions, std::move(added));
   markLeaving();
@@ -172,10 +173,11 @@ void SubscriptionState::markRevoked(const TopicPartitions& partitions) noexcept 
   }
 }
 
-void SubscriptionState::dropRevoked() noexcept {
+void SubscriptionState::dropRevoked(std::int32_t generation) noexcept {
   for (AssignedPartitions::States dropped = partitions_.takeRevoked(); !dropped.empty();) {
     auto node = dropped.extract(dropped.begin());
     if (node.mapped().readFrom.isZero()) continue;
+    node.mapped().generation = generation;
     revoked_.erase(node.key());
     revoked_.insert(std::move(node));
   }
@@ -265,9 +267,13 @@ bool SubscriptionState::requestInitialReset(PartitionState& state) {
 }
 
 void SubscriptionState::startAtCommit(PartitionState& state, const Position& committed) {
-  // Our own commit may have outlived its topic. Any other offset may be from a member that has read the new topic.
+  // Our own commit may have outlived its topic. Another member may have read the new topic, even to the same offset.
   const auto before = revoked_.find(*state.name);
-  if (before != revoked_.end() && before->second.position.offset == committed.offset) inherit(state, before->second);
+  if (before != revoked_.end() && before->second.position.offset == committed.offset) {
+    const std::int64_t generations = std::int64_t{state.generation} - before->second.generation;
+    const bool hadNoOtherOwner = generations == 0 || generations == 1;
+    if (hadNoOtherOwner) inherit(state, before->second);
+  }
   startAt(state, committed, /*validate=*/true);
 }
 

@@ -81,10 +81,10 @@ class SubscriptionState {
   [[nodiscard]] TopicMatcher matcher() const;
 
   /// Applies the group's assignment. Retained partitions keep their state.
-  void assignByGroup(const TopicPartitions& partitions);
+  void assignByGroup(const TopicPartitions& partitions, std::int32_t generation = -1);
   /// Stops the records of these partitions. They keep their positions until dropRevoked().
   void markRevoked(const TopicPartitions& partitions) noexcept;
-  void dropRevoked() noexcept;
+  void dropRevoked(std::int32_t generation) noexcept;
   [[nodiscard]] TopicPartitions assigned() const;
   [[nodiscard]] std::size_t assignedCount() const noexcept { return partitions_.size(); }
 
@@ -158,7 +158,7 @@ class SubscriptionState {
 
  private:
   static void transitionTo(PartitionState& state, PartitionState::Phase to);
-  PartitionState makeState(const TopicPartition& partition);
+  PartitionState makeState(const TopicPartition& partition, std::int32_t generation);
   static void startIncarnation(PartitionState& state);
   /// Ties the position to the topic that the partition had when it was revoked.
   static void inherit(PartitionState& state, const PartitionState& revoked);
