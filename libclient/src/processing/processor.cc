@@ -185,12 +185,11 @@ Error Processor::pause(const TopicPartition& partition) {
 Error Processor::commitAsync(TimePoint now) {
   dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });  // also when no records arrive
   reportSlowHandlers(now);
-  const OffsetMap resets = consumer_->heldResets();
   const OffsetMap positions = consumer_->positions();
-  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions, resets); });
+  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions); });
   mayCommitEarly_ = commit.offsets.empty();
   if (commit.offsets.empty()) {
-    nextCommit_ = now + std::max<Duration>(settings_.commitInterval, Millis(10));
+    nextCommit_ = now + settings_.commitInterval;
     return {};
   }
   nextCommit_ = TimePoint::max();
@@ -255,7 +254,7 @@ void Processor::onPartitionsRevoked(const TopicPartitions& partitions) {
     release(partitions, clock_.now() + std::min<Duration>(settings_.options.drainTimeout, limit));
   const TimePoint deadline = std::min(leaveBy_, clock_.now() + std::min(kFinalCommitTimeout, limit / 2));
   if (const Error error = commitFinalOffsets(deadline))
-    log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
+    log_.warn("some finished records may be handled again, because a commit failed: {}", error.message());
   for (const TopicPartition& partition : partitions) finalOffsets_.erase(partition);
   consumer_->wakeup();  // the commit may have consumed a wakeup
 }
@@ -301,7 +300,8 @@ void Processor::abandon(const TopicPartitions& partitions) {
 
 Error Processor::commitFinalOffsets(TimePoint deadline) {
   while (!finalOffsets_.empty()) {
-    const Error error = consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()));
+    const Error error =
+        consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()), /*givesUpOnDeletedTopics=*/true);
     if (!error) break;
     if (error.code() != ErrorCode::Wakeup || clock_.now() >= deadline) return error;
   }
@@ -318,7 +318,7 @@ void Processor::finish() {
     error = poll(std::min(leaveBy_, clock_.now() + settings_.retryBackoff));
     if (!error) error = commitFinalOffsets(leaveBy_);
   }
-  if (error) log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
+  if (error) log_.warn("some finished records may be handled again, because a commit failed: {}", error.message());
 }
 
 Metrics Processor::metrics() const {

@@ -394,20 +394,17 @@ bool Scheduler::isAnySafe(const OffsetMap& positions) const {
   });
 }
 
-Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& resets) {
+Commit Scheduler::startCommit(const OffsetMap& positions) {
   wantsCommit_ = false;
   Commit commit;
   for (const auto& [partition, position] : positions) {
     Assignment* assignment = find(partition);
     if (assignment == nullptr) continue;
     reviewPause(*assignment);
-    OffsetAndMetadata offset = safeOffset(*assignment, position);
     const std::int64_t sequence = firstUnfinished(*assignment);
     assignment->sentSequence = sequence;
-    const bool isReset = offset.offset == position.offset && resets.contains(partition);
-    if (!isReset && offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
-    commit.progress.push_back({assignment->number, sequence, offset.offset});
-    commit.offsets.emplace(partition, std::move(offset));
+    commit.progress.push_back({assignment->number, sequence});
+    commit.offsets.emplace(partition, safeOffset(*assignment, position));
   }
   return commit;
 }
@@ -417,7 +414,6 @@ void Scheduler::onCommitted(const std::vector<Commit::Progress>& progress, const
     const auto found = assignments_.find(entry.assignment);
     if (found == assignments_.end() || found->second.isAbandoned || !stored.contains(found->second.partition)) continue;
     found->second.committedSequence = entry.sequence;
-    found->second.committedOffset = entry.offset;
     maybeResume(found->second);
   }
 }
