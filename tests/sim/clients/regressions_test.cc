@@ -934,6 +934,37 @@ TEST_F(ClientCases, NoHandlerStartsWhileARebalanceMayHaveTimedOut) {
   });
 }
 
+TEST_F(ClientCases, AParallelConsumersLastCommitDoesNotWaitForADeletedTopic) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    fill("t");
+    ParallelConsumer<std::string, std::string> consumer(readerConfig({{"group.id", "g"}}));
+    TimePoint stoppedAt;
+    consumer.run({"t"}, [&](const ConsumerRecord<std::string, std::string>&) {
+      cluster_->denials[protocol::ApiKey::OffsetCommit] = ErrorCode::UnknownTopicOrPartition;
+      stoppedAt = world_.now();
+      consumer.stop();
+    });
+    EXPECT_LT(world_.now() - stoppedAt, 2s);
+  });
+}
+
+TEST_F(ClientCases, ABacklogOfThrottledCommitsDoesNotHoldBackTheHeartbeats) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    fill("t");
+    TextConsumer consumer(readerConfig({{"group.id", "g"}}));
+    consumer.subscribe({"t"});
+    ASSERT_FALSE(consumer.poll(30s).empty());
+    cluster_->broker(1).condition = {.throttleOnceIn = 1, .throttleFor = 1s};
+    for (int i = 0; i < 300; ++i) consumer.commitAsync();
+    EXPECT_TRUE(consumer.poll(60s).empty());
+    EXPECT_NO_THROW(consumer.commitSync(10s));
+  });
+}
+
 TEST_F(ClientCases, ASendOutlastsAnUnexpectedErrorInItsTopicsMetadata) {
   start();
   cluster_->createTopic("t", 1);

@@ -626,14 +626,23 @@ void ConsumerDriver::sendGroupRequest(Request request, PendingResponse::Ticket t
       std::is_same_v<Request, protocol::JoinGroupRequest> || std::is_same_v<Request, protocol::SyncGroupRequest>;
   if constexpr (std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
     options.minVersion = kFirstStableHeartbeat;
+  // Each response restarts a timeout, so a backlog of slow commits could hold this request back for hours.
+  const client::ConnectionStatus status = context_.network.status(node, client::Channel::Coordinator);
+  const bool followsBacklog = status.ready && pendingJoinsAndSyncs_ == 0 && status.inFlight + status.waiting > 1;
+  if constexpr (std::is_same_v<Request, protocol::HeartbeatRequest>)  // as in Java, only until the session would end
+    timeout = std::min<Duration>(timeout, settings_.group.sessionTimeout - settings_.group.heartbeatInterval);
+  if (followsBacklog) options.deadline = context_.clock.now() + timeout;
   if (isJoinOrSync) ++pendingJoinsAndSyncs_;
   const BootTime sentAt = context_.clock.bootTime();
   measureGroupRequest<Request>(shared_, context_.clock.now());
   context_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this, ticket = std::move(ticket), sentAt, node](Result<typename Request::Response> response) {
+      lifetime_.guard([this, ticket = std::move(ticket), sentAt, node,
+                       followsBacklog](Result<typename Request::Response> response) {
         KLAMM_CHECK(!isJoinOrSync || pendingJoinsAndSyncs_ > 0);
         if (isJoinOrSync) --pendingJoinsAndSyncs_;
+        if (followsBacklog && !response && response.error().code() == ErrorCode::RequestTimedOut)
+          context_.network.disconnect(node, client::Channel::Coordinator, response.error());
         if (response && renewsSession(*response)) sessionRenewedAt_ = std::max(sessionRenewedAt_, sentAt);
         const TimePoint now = context_.clock.now();
         if constexpr (isJoinOrSync) measureRebalance(shared_, response, now);
