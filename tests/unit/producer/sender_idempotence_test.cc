@@ -313,6 +313,23 @@ TEST_F(IdempotentSender, AnOvertakenBatchFailsInsteadOfBeingStoredOutOfOrder) {
   EXPECT_EQ(results, (Strings{"a@0", "b!OUT_OF_ORDER_SEQUENCE_NUMBER", "c@0", "d@1"}));
 }
 
+TEST_F(IdempotentSender, NoOvertakenBatchGetsANewSequenceWhenAnotherFails) {
+  startIdempotent();
+  for (const char* value : {"a", "b", "c"}) send(value);
+  auto a = takeProduceRequest();
+  auto b = takeProduceRequest();
+  auto c = takeProduceRequest();
+  respondWithError(std::move(a), ErrorCode::NotEnoughReplicas);
+  respondWithError(std::move(b), ErrorCode::NotEnoughReplicas);
+  respondWithSuccess(std::move(c), 1);
+  for (advance(300ms); pendingRequestCount() > 0; advance(300ms)) {
+    auto again = takeProduceRequest();
+    ASSERT_EQ(onlyBatchOf(again).epoch, 0);
+    respondWithError(std::move(again), ErrorCode::OutOfOrderSequenceNumber);
+  }
+  EXPECT_EQ(results, (Strings{"a!OUT_OF_ORDER_SEQUENCE_NUMBER", "b!OUT_OF_ORDER_SEQUENCE_NUMBER", "c@1"}));
+}
+
 TEST_F(IdempotentSender, NoBatchOvertakesARetryInARecreatedTopic) {
   startIdempotent();
   metadata.setTopic("t", {1}, 0, Uuid{1, 1});

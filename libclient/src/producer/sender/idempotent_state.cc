@@ -92,6 +92,8 @@ void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std
   partition.ackedProducerId = batch.identity.id;
   if (partition.lastAcked < 0 || comesAfter(batch.lastSequence(), partition.lastAcked))
     partition.lastAcked = batch.lastSequence();
+  // With a new sequence, an overtaken batch would be stored out of order. So it keeps its own, as if it were written.
+  for (Batch* other : partition.inFlight) other->maybeWritten |= isOvertaken(partition, *other);
 }
 
 bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch, ErrorCode error,
