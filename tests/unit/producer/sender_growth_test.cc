@@ -77,6 +77,7 @@ class Growth : public SenderHarness {
     advance(200ms);
     respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
     respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
+    answerSequence(40);
   }
   /// Plays a broker that has the whole batch. No part may come back with a new sequence.
   void refuseAllParts() {
@@ -345,6 +346,7 @@ TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
 TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
   TakenRequest second = rejectFirstPart();
   respondWithError(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
+  answerSequence(26);
   answerLookup(-2, 27);
   answerLookup(-1, 27);
   EXPECT_EQ(resultsEndingIn("@-1"), 25);
@@ -400,14 +402,41 @@ TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
   advance(200ms);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
+  answerSequence(100);
   answerLookup(-2, 101);
   answerLookup(-1, 101);
   EXPECT_EQ(resultsEndingIn("@-1"), 40);
 }
 
+/// A broker that has forgotten the producer learns it again from a marker, or from an old batch that it copies.
+TEST_F(Growth, PartsFailIfTheLeaderExpectsAnEarlierSequence) {
+  openInEpoch3();
+  respondWithError(timeOutAndSplit(), ErrorCode::OutOfOrderSequenceNumber);
+  answerSequence(0);
+  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
+}
+
+TEST_F(Growth, AStoredBatchSucceedsWithoutThePermissionToRead) {
+  open();
+  respondWithError(timeOutAndSplit(), ErrorCode::OutOfOrderSequenceNumber);
+  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::TopicAuthorizationFailed);
+  answerLookup(-2, 41);
+  answerLookup(-1, 41);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+}
+
+TEST_F(Growth, AfterAQuietDayPartsFailUnlessTheLeaderConfirmsThem) {
+  open();
+  advance(std::chrono::hours(24));
+  respondWithError(timeOutAndSplit(), ErrorCode::OutOfOrderSequenceNumber);
+  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
+}
+
 TEST_F(Growth, AStoredBatchSucceedsAfterACleanElection) {
   openInEpoch3();
   splitAndElect(3, 51);
+  answerSequence(41);
   answerLookup(-2, 51);
   answerLookup(-1, 51);
   EXPECT_EQ(resultsEndingIn("@-1"), 40);
@@ -540,6 +569,7 @@ TEST_F(Growth, AStoredBatchSucceedsOnceAnAcknowledgementHasClosedTheGapBeforeIt)
   respondWithSuccess(takeProduceRequest(), 78);
   respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   ASSERT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 0);
+  answerSequence(118);
   answerLookup(-2, 119);
   answerLookup(-1, 119);
   EXPECT_EQ(resultsEndingIn("@-1"), 40);

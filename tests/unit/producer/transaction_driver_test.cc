@@ -490,10 +490,20 @@ TEST_F(Transactions, CommitsThePartsOfABatchThatTimedOut) {
 
 TEST_F(Transactions, CommitsABatchThatArrivedLateOnceItIsReplicated) {
   respondWithError(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
+  protocol::DescribeProducersResponse producers;
+  producers.topics.push_back(
+      {.name = "t", .partitions = {{.activeProducers = {{.producerId = 7, .producerEpoch = 5, .lastSequence = 40}}}}});
+  network.take<protocol::DescribeProducersRequest>().respond(producers);
   protocol::ListOffsetsResponse response;
   response.topics.push_back({.name = "t", .partitions = {{.offset = 41}}});
   for (int i = 0; i < 2; ++i) network.take<protocol::ListOffsetsRequest>().respond(response);
   EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
+}
+
+TEST_F(Transactions, MustAbortUnlessTheLeaderConfirmsASplitBatch) {
+  respondWithError(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
+  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable);
 }
 
 TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {

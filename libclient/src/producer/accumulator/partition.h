@@ -118,13 +118,14 @@ struct AcknowledgedEnd {
 struct ReplicationWait {
   enum class Step : std::uint8_t {
     Epoch,     ///< after an election: does the leader still have the last acknowledged record?
-    Sequence,  ///< if that record is not in the epoch that we knew: what is the leader's last sequence?
+    Sequence,  ///< what is the leader's last sequence?
     Offsets,   ///< the log end offset, and then the high watermark
   };
   BatchOrder order = {};  ///< of the batch that waits
   client::NodeId leader = -1;
   std::int32_t leaderEpoch = -1;
   Step step = Step::Offsets;
+  bool hasLastRecord = true;    ///< no election has lost the last acknowledged record
   bool hasOlderRecord = false;  ///< the leader has kept one of the producer's records, so it has checked each sequence
   std::int64_t end = -1;        ///< the leader's log end offset; -1 until known
   TimePoint lookUpAt = {};      ///< max() while a lookup is in flight

@@ -21,6 +21,10 @@ constexpr Millis kRecentTimestamp = std::chrono::hours(1);
 constexpr std::int32_t kDebuggingReplica = -2;
 constexpr std::int32_t kConsumerReplica = -1;
 
+bool isRecent(std::int64_t timestamp, const Clock& clock) noexcept {
+  return timestamp >= clock.wallMillis() - kRecentTimestamp.count();
+}
+
 /// Returns the only offset in the response, or -1.
 std::int64_t offsetIn(const Result<protocol::ListOffsetsResponse>& result) noexcept {
   if (!result || result->topics.size() != 1 || result->topics.front().partitions.size() != 1) return -1;
@@ -51,7 +55,7 @@ Result<std::int32_t> lastSequenceIn(const Result<protocol::DescribeProducersResp
 }
 
 /// Returns true if earlier records of the same producer epoch decide whether the broker accepts the part. Without any,
-/// no election can explain why it is out of order.
+/// only the whole can explain why it is out of order.
 bool dependsOnHistory(const PartitionSequences& sequences) noexcept { return sequences.lastAcked >= 0; }
 
 Error unknownOutcome() {
@@ -84,9 +88,9 @@ void BatchSplitter::summarize(Batch& batch) const noexcept {
 bool BatchSplitter::goesAlone(const Batch& batch, TimePoint now) const noexcept {
   if (!batch.isGrown) return false;
   const PartitionSendState& state = stateOf(batch.queue);
-  const std::int64_t recent = clock_.wallMillis() - kRecentTimestamp.count();
-  const auto isOld = [recent](const Batch* earlier) { return earlier->maxTimestamp < recent; };
-  const bool mayBeForgotten = state.acknowledgedAt < now - kSurelyRemembered || state.acknowledgedTimestamp < recent ||
+  const auto isOld = [this](const Batch* earlier) { return !isRecent(earlier->maxTimestamp, clock_); };
+  const bool mayBeForgotten = state.acknowledgedAt < now - kSurelyRemembered ||
+                              !isRecent(state.acknowledgedTimestamp, clock_) ||
                               std::ranges::any_of(state.sequences.inFlight, isOld);
   return mayBeForgotten || !batch.queue.topic.limit.isProven(batch.plainSize);
 }
@@ -215,10 +219,8 @@ void BatchSplitter::beginWait(std::unique_ptr<Batch>&& part, const Error& error,
   const AcknowledgedEnd& earlier = state.acknowledgedEnd;
   const bool hadElection = earlier.leader != state.leader || earlier.leaderEpoch != state.leaderEpoch;
   if (state.leader >= 0 && state.leader == part->attemptedLeader && state.leaderEpoch == part->attemptedLeaderEpoch) {
-    state.wait = {.order = part->order,
-                  .leader = state.leader,
-                  .leaderEpoch = state.leaderEpoch,
-                  .step = hadElection && dependsOnHistory(state.sequences) ? WaitStep::Epoch : WaitStep::Offsets};
+    state.wait = {.order = part->order, .leader = state.leader, .leaderEpoch = state.leaderEpoch};
+    if (dependsOnHistory(state.sequences)) state.wait->step = hadElection ? WaitStep::Epoch : WaitStep::Sequence;
   }
   completer_.retry(std::move(part), error, actions);
 }
@@ -274,14 +276,23 @@ void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::OffsetFor
   }
   const bool hasEpoch = found != nullptr && earlier.leaderEpoch >= 0 && found->leaderEpoch == earlier.leaderEpoch;
   const auto hasSurvived = [&](std::int64_t end) { return hasEpoch && end >= 0 && end <= found->endOffset; };
-  wait.step = hasSurvived(earlier.offset) ? WaitStep::Offsets : WaitStep::Sequence;
+  wait.step = WaitStep::Sequence;
+  wait.hasLastRecord = hasSurvived(earlier.offset);
   wait.hasOlderRecord = hasSurvived(earlier.firstOffset);
   wait.lookUpAt = clock_.now();
   state.wait = wait;
 }
 
-/// The record was lost, or it was acknowledged in a later epoch than we knew. No offset or epoch tells which. This
-/// lookup does, but it needs the permission to read the topic, so it comes last.
+/// The lookup needs Kafka 3.0 and the permission to read the topic. Without it, the rejection counts only if nothing
+/// else explains it. A leader may have lost records, or have forgotten the producer and learned it again with another
+/// sequence: from an old batch, or from a transaction's marker.
+bool BatchSplitter::hasWhole(const Batch& part, const ReplicationWait& wait, const Result<std::int32_t>& last) const {
+  const bool hasCheckedSequences = wait.hasLastRecord || wait.hasOlderRecord;
+  if (last) return *last == *part.wholeEnd || (hasCheckedSequences && comesAfter(*last, *part.wholeEnd));
+  if (last.error().code() == ErrorCode::UnknownProducerId || settings_.transactionalId) return false;
+  return wait.hasLastRecord && isRecent(stateOf(part.queue).acknowledgedTimestamp, clock_);
+}
+
 void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::DescribeProducersResponse>& result,
                              SenderActions& actions) {
   PartitionSendState& state = stateOf(queue);
@@ -292,7 +303,7 @@ void BatchSplitter::onLookup(BatchQueue& queue, const Result<protocol::DescribeP
   const Result<std::int32_t> last = lastSequenceIn(result, part->identity);
   if (!last && last.error().retriable()) {
     actions.metadataUpdate = "a sequence lookup failed";
-  } else if (last && (*last == *part->wholeEnd || (wait.hasOlderRecord && comesAfter(*last, *part->wholeEnd)))) {
+  } else if (hasWhole(*part, wait, last)) {
     wait.step = WaitStep::Offsets;
     wait.lookUpAt = clock_.now();
     state.wait = wait;

@@ -20,8 +20,8 @@ namespace klamm::producer {
 ///     out of order   the leader has the whole; once that is replicated, all parts succeed without an offset
 ///     invalid        the next part takes its sequence, and tells instead
 ///
-/// "Out of order" has a second explanation if an earlier batch was abandoned, or if an unclean election has lost
-/// earlier records. All parts then fail.
+/// "Out of order" has other explanations: an abandoned batch, an unclean election, or a broker that forgot the
+/// producer. So the leader is asked for its last sequence. If doubt remains, all parts fail.
 ///
 /// Kafka's producer would renumber the parts and write them again. We do the same for a batch that did not grow.
 /// Threading: guarded by the sender's lock.
@@ -57,6 +57,8 @@ class BatchSplitter {
   void beginWait(std::unique_ptr<Batch>&& part, const Error& error, SenderActions& actions);
   /// Returns the part that the queue's ReplicationWait is for, or null if it has expired.
   [[nodiscard]] Batch* waitingPart(BatchQueue& queue);
+  /// Returns true if the leader, whose last sequence is `last`, has the batch that `part` came from.
+  [[nodiscard]] bool hasWhole(const Batch& part, const ReplicationWait& wait, const Result<std::int32_t>& last) const;
   void succeedParts(BatchQueue& queue, std::int32_t wholeEnd, SenderActions& actions);
   /// Fails the queued parts of a batch that may or may not be stored.
   void failParts(BatchQueue& queue, std::int32_t wholeEnd, const Error& error, SenderActions& actions);
