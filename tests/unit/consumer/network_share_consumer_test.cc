@@ -75,6 +75,25 @@ TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAs
   EXPECT_EQ(respondToFetch(), "epoch 2, gap 10-10");
 }
 
+TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldRecords) {
+  start();
+  assign({0});
+  const auto isStrict = [this](std::int32_t throttleMs) {
+    auto call = network.find<Fetch>();
+    call.respond({.throttleTimeMs = throttleMs});
+    poll();
+    return call.request.shareAcquireMode == 1;
+  };
+  EXPECT_TRUE(isStrict(0));
+  EXPECT_TRUE(isStrict(100));
+  for (int second = 5; second <= 600; second += 5) {
+    loop.advance(Millis(5000));
+    assign({0});
+    ASSERT_FALSE(isStrict(0)) << second;
+  }
+  EXPECT_TRUE(isStrict(0));
+}
+
 TEST_F(ShareConsumerTest, AcquiresOnlyForAPollThatFindsNothing) {
   start(Config().set("max.poll.records", 2));
   assign({0});

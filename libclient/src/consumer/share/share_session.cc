@@ -12,6 +12,7 @@ namespace {
 constexpr std::int32_t kClosingShareEpoch = -1;
 constexpr std::int8_t kBatchOptimizedMode = 0;
 constexpr std::int8_t kRecordLimitMode = 1;
+constexpr std::chrono::minutes kThrottleMemory{10};
 
 bool endsShareSession(ErrorCode code) {
   return code == ErrorCode::ShareSessionNotFound || code == ErrorCode::InvalidShareSessionEpoch ||
@@ -146,8 +147,11 @@ protocol::ShareFetchRequest ShareSession::makeFetchRequest(Goal goal) {
   auto request = startRequest<protocol::ShareFetchRequest>(added);
   KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
-  request.shareAcquireMode =
-      settings_.acquireMode == AcquireMode::BatchOptimized ? kBatchOptimizedMode : kRecordLimitMode;
+  // Apache Kafka uses up a delivery of the records that a throttle withholds. A strict limit would keep exceeding the
+  // quota, because each fetch brings its whole batch again.
+  const bool isStrict = settings_.acquireMode == AcquireMode::RecordLimit ||
+                        (settings_.acquireMode == AcquireMode::Unset && !withheldAt_);
+  request.shareAcquireMode = isStrict ? kRecordLimitMode : kBatchOptimizedMode;
   request.maxBytes = 0;
   inFlightGoal_ = goal;
   if (goal != Goal::Records) return request;
@@ -208,6 +212,8 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
   } else {
     failures_ = 0;
     readPartitions(*response, out);
+    if (response->throttleTimeMs > 0 && inFlightGoal_ == Goal::Records && out.acquired.empty()) withheldAt_ = now;
+    if (withheldAt_ && now - *withheldAt_ >= kThrottleMemory) withheldAt_.reset();
     // The broker responds at once while a partition has an error.
     if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
   }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -99,6 +100,7 @@ class ShareSession {
   std::deque<Acknowledgements> queued_;
   std::multimap<SharePartitionId, Acknowledgements> sent_;  ///< in the request in flight
   std::uint32_t failures_ = 0;                              ///< in a row
+  std::optional<TimePoint> withheldAt_;  ///< when a throttled fetch last came back empty, if that was recently
   TimePoint fetchRetryAt_ = {};
   TimePoint acknowledgeRetryAt_ = {};
 };
