@@ -31,6 +31,7 @@ C = TypeVar("C", bound="Backend")
 EXIT_TIMEOUT = 10.0
 """Seconds to close a client after Ctrl-C, or if the application did not."""
 _TURNS_TO_READ = 4  # of the loop, until a failure has reached a task that awaits it through wait_for() or the like
+_TOKEN_THREAD = "klamm-token"
 
 _open: set["Backend"] = set()
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_open))  # I/O threads use the mailboxes even while Python shuts down
@@ -82,8 +83,12 @@ class _TokenSource:
 
     def is_caller(self) -> bool:
         """Says whether this thread fetches a token. A flag could be set too late for the garbage collector."""
-        entries = (_TokenSource.provide.__code__, _TokenSource._run.__code__)
-        return any(frame.f_code in entries for frame, _ in traceback.walk_stack(inspect.currentframe()))
+        for frame, _ in traceback.walk_stack(inspect.currentframe()):
+            if frame.f_code is _TokenSource.provide.__code__:
+                return True
+            if frame.f_code.co_qualname == "Thread._bootstrap":  # current_thread() is wrong while a thread starts
+                return bool(frame.f_locals["self"].name == _TOKEN_THREAD)
+        return False
 
     def _wait(self) -> object:
         if not inspect.isbuiltin(_thread.start_new_thread):  # gevent's thread would end with the library's
@@ -93,7 +98,7 @@ class _TokenSource:
             call = concurrent.futures.Future()
             self._call = call
             try:
-                threading.Thread(target=self._run, args=(call,), name="klamm-token", daemon=True).start()
+                threading.Thread(target=self._run, args=(call,), name=_TOKEN_THREAD, daemon=True).start()
             except RuntimeError:  # Python 3.12 starts no thread at exit
                 self._run(call)
         while not concurrent.futures.wait([call], 0.2).done:
@@ -203,6 +208,10 @@ class Backend(abc.ABC):
         self._tasks.add(task)  # the loop holds it only weakly
         task.add_done_callback(self._tasks.discard)
         return task
+
+    async def wait_for_tasks(self) -> None:
+        while self._tasks and not self.blocks:
+            await asyncio.wait(self._tasks)
 
     async def close(self, timeout: float | None = None) -> None:
         _arguments.seconds("timeout", timeout)

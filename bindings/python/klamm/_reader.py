@@ -175,6 +175,8 @@ class Reader:
                 self._backend.driver.attach()
                 await asyncio.sleep(0)  # a backlog must not starve other tasks
             while True:
+                if self._backend.is_closing:  # another task's close() runs the listeners
+                    await self._backend.wait_for_tasks()
                 was_blocked = self._blocked
                 try:
                     records = self._take_now(handle, 1 if is_step else sys.maxsize, progress)

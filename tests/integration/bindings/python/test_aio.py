@@ -177,6 +177,23 @@ async def test_close_by_another_task_ends_the_loop_and_omits_its_record(member, 
     assert await read() == 4 == committed()
 
 
+@pytest.mark.parametrize("duration, timeout", [(0.2, None), (600, 1)])
+async def test_close_by_another_task_ends_the_loop_only_after_the_listener(member, duration, timeout):
+    async def on_partitions_revoked(partitions):
+        try:
+            await asyncio.sleep(duration)
+        finally:
+            ended.append(True)
+
+    consumer, ended = aio.Consumer(member), []
+    consumer.subscribe(["t"], on_partitions_revoked=on_partitions_revoked)
+    async for record in consumer:
+        if record.offset == 9:
+            closing = asyncio.create_task(consumer.close(timeout))
+    assert ended
+    await closing
+
+
 @pytest.mark.parametrize("ending", ["close", "unsubscribe", "rebalance"])
 async def test_coroutines_as_listeners(kafka, member, committed, ending):
     async def on_partitions_assigned(partitions):

@@ -310,15 +310,19 @@ def test_close_does_not_wait_for_a_stuck_token_callback(member):
     closed.set()
 
 
-def test_the_garbage_collector_may_find_a_client_on_its_token_thread(kafka):
+@pytest.mark.parametrize("place", ["Extensions.items", "threading.Thread._set_ident"])
+def test_the_garbage_collector_may_find_a_client_on_its_token_thread(kafka, place):
+    """The first runs on the library's thread, and the second on the callback's thread while that starts."""
     program = """
         import contextlib, faulthandler, gc, threading
         class Extensions(dict):
-            def items(self):  # runs on the library's thread
-                dropped.wait()
-                gc.collect()
-                collected.set()
-                return super().items()
+            pass
+        def collect(self, original=PLACE):
+            dropped.wait()
+            gc.collect()
+            collected.set()
+            return original(self)
+        PLACE = collect
         faulthandler.dump_traceback_later(30, exit=True)
         gc.disable()
         dropped, collected = threading.Event(), threading.Event()
@@ -332,7 +336,7 @@ def test_the_garbage_collector_may_find_a_client_on_its_token_thread(kafka):
         dropped.set()
         collected.wait()
     """
-    assert "unclosed Producer" in script(kafka, program)
+    assert "unclosed Producer" in script(kafka, program.replace("PLACE", place))
 
 
 def test_the_log_variable_shows_each_request_and_reports_a_wrong_value(kafka, monkeypatch):
