@@ -21,11 +21,12 @@ from ._models import (
     Loader,
     MapEntries,
     field_choices,
-    has_literal,
+    fits_literals,
     has_mapping,
     in_field,
     is_model,
     item_choices,
+    literals_differ,
 )
 
 Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
@@ -174,7 +175,9 @@ def _to_member(node: Node, union: list[Node], choices: Choices) -> Convert | Non
         for kind in classes:
             with contextlib.suppress(ValueError):
                 members[kind] = kind(symbol)
-        if len(found := members.keys() & own) == 1:
+        holders = [short_name(label_of(branch)) for branch in union if symbol in branch.get("symbols", ())]
+        candidates = own or [kind for kind in classes if kind.__name__ not in holders]  # one may combine several enums
+        if len(found := members.keys() & candidates) == 1:
             return members[found.pop()]
         if members and str not in choices:
             raise ValueError(f"the enum {node['name']} needs exactly one class of that name, with the value {symbol}")
@@ -218,7 +221,18 @@ def _models_for(record: Node, union: list[Node], choices: Choices) -> list[Any] 
         models = named
     elif any(kind.__name__ == short_name(label_of(other)) for kind in models for other in union):
         return None
-    return models if len(models) < 2 or all(map(has_literal, models)) else None
+    return models if literals_differ(models) else None
+
+
+def _by_literals(plain: Step, steps: dict[Any, Step], undecided: Step) -> Step:
+    """Reads a record twice: its literals choose the class, whose annotations then decide the fields' types."""
+
+    def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
+        fields, _ = plain(data, at, depth, left.copy())
+        found = [read for kind, read in steps.items() if fits_literals(kind, fields)]
+        return (found[0] if len(found) == 1 else undecided)(data, at, depth, left)
+
+    return step
 
 
 def _has_rival(kind: Any, record: Node, union: list[Node], choices: Choices) -> bool:
@@ -337,7 +351,13 @@ class Decoder:
         models = _models_for(wanted, union, choices) if wanted else []
         if models is None:
             return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
-        step = self._once((id(written), id(wanted), *models), lambda: self._record(written, wanted, models or []))
+
+        def record(*kinds: Any) -> Step:
+            return self._once((id(written), id(wanted), *kinds), lambda: self._record(written, wanted, kinds))
+
+        step = record(*models)
+        if len(models) > 1:
+            return _by_literals(record(), {kind: record(kind) for kind in models}, step)
         is_chosen = wanted and len(models) == 1 and _has_rival(models[0], wanted, union, choices)
         return _converted(step, Loader(models[0]).load if is_chosen else None)
 
@@ -346,10 +366,8 @@ class Decoder:
         read = self._defaults._compile(field["type"], field["type"], choices)
         return lambda data, at, depth, left: (read(encoded, 0, 0, [_BASE_VALUES])[0], at)
 
-    def _record(self, written: Node, wanted: Node | None, models: list[Any]) -> Step:
+    def _record(self, written: Node, wanted: Node | None, models: Choices) -> Step:
         hints = {name: choices for kind in models for name, choices in field_choices(kind).items()}
-        if len(models) > 1:  # a literal chooses the class later, and each class may have its own enums
-            hints = {name: tuple(k for k in hints[name] if not isinstance(k, enum.EnumType)) for name in hints}
         targets, fields = _sources(written, wanted) if wanted else {}, []
         for field in written["fields"]:
             name, kind = map(targets.get(field["name"], {}).get, ("name", "type"))

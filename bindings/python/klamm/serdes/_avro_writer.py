@@ -195,6 +195,9 @@ def _choose_record(records: list[Node], value: Any) -> str | None:
 def _order_for_member(member: enum.Enum, enums: list[Node], labels: list[str]) -> list[str]:
     """Returns the types to try. The enum with the name of the member's class comes first, and excludes other enums."""
     named = [node for node in enums if short_name(node["name"]) == type(member).__name__]
+    if named and not any(member.value in node["symbols"] for node in named):  # the class may combine several enums
+        values = [other.value for other in type(member)]
+        named += [node for node in enums if all(symbol in values for symbol in node["symbols"])]
     found = [node["name"] for node in named or enums if member.value in node["symbols"]]
     if len(found) > 1:
         raise Mismatch(f"the value fits {' and '.join(found)}: pass a tuple of the enum's name and the value")
@@ -220,7 +223,7 @@ class _Compiler:
             return _array(self._schema.node(node["items"]), self.compile(node["items"]))
         if node["type"] == "map":
             key, item = self.compile({"type": "string"}), self.compile(node["values"])
-            return lambda value: block([key(k) + item(v) for k, v in fields_of(value).items()])
+            return lambda value: block([key(k) + item(v) for k, v in self._fields_of(value).items()])
         if node["type"] == "enum":
             return _scalar(node, {symbol: write_long(i) for i, symbol in enumerate(node["symbols"])}.__getitem__)
         return _scalar(node, _ENCODERS[node["type"]])
@@ -264,7 +267,7 @@ class _Compiler:
         labels = list(map(label_of, nodes))
         branches = dict(zip(labels, map(self.compile, nodes)))
         records = [node for node in nodes if node["type"] in RECORDS]
-        sizes = {label_of(node): len(node["fields"]) for node in records}
+        fields = {label_of(node): {field["name"] for field in node["fields"]} for node in records}
         enums = [node for node in nodes if node["type"] == "enum"]
         others = [label for label, node in zip(labels, nodes) if node["type"] not in RECORDS]
         only = (set(labels) - {"null"}).pop() if len(set(labels) - {"null"}) == 1 else None
@@ -282,8 +285,8 @@ class _Compiler:
             label = only
             if records and not label and (isinstance(value, Mapping) or is_model(type(value))):
                 label = _choose_record(records, value)
-                if type(value) is NamedFields and label and len(records) > 1 and len(value) < sizes[label]:
-                    value = value.with_subclass_fields()
+                if type(value) is NamedFields and label and len(records) > 1 and len(value) < len(fields[label]):
+                    value.check_omitted(fields[label] - value.keys())
             if label:
                 return indexes[label] + branches[label](value)
             reason = None

@@ -5,6 +5,7 @@ import datetime
 import decimal
 import enum
 import functools
+import itertools
 import math
 import typing
 import uuid
@@ -108,12 +109,14 @@ class NamedFields(dict[str, Any]):
         self.name = type(model).__name__
         self._model, self._hint = model, hint
 
-    def with_subclass_fields(self) -> Any:
-        """Adds the fields that pydantic has dropped because the annotation names only a base class."""
+    def check_omitted(self, names: set[str]) -> None:
+        """Refuses to omit a subclass's fields. Restoring them could reveal what a custom serializer has hidden."""
         kind, declared = type(self._model), _types_in(self._hint)
         if kind in declared or not any(base in declared for base in filter(is_model, kind.__mro__)):
-            return self
-        return named_fields_of(self._model) | self
+            return
+        if dropped := names & fields_of(self._model).keys():
+            advice = f"name {self.name} in the annotation, or use SerializeAsAny"
+            raise Mismatch(f"pydantic has dropped {self.name}.{min(dropped)}: {advice}")
 
 
 def _types_in(hint: Any, outer: Choices = ()) -> list[Any]:
@@ -128,6 +131,9 @@ def named_fields_of(value: Any) -> Any:
 
 def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
     """Restores the names of the nested classes, which pydantic's model_dump() drops."""
+    if getattr(value, "__pydantic_root_model__", False):
+        root = _with_names(value.root, dumped, type(value).model_fields["root"].annotation)
+        return NamedFields(value, hint, root) if isinstance(root, dict) else root
     if isinstance(value, (list, tuple)) and isinstance(dumped, (list, tuple)) and len(value) == len(dumped):
         return [_with_names(item, dumped_item, hint) for item, dumped_item in zip(value, dumped)]
     if isinstance(dumped, dict) and isinstance(value, abc.Mapping):
@@ -226,13 +232,25 @@ def _load_literal(choices: tuple[Any, ...], value: Any) -> Any:
 
 def _fits(kind: Any, value: dict[str, Any]) -> bool:
     """Says whether a dict has a model's required fields and literals. Trying to load it could take exponential time."""
-    for name, hint, is_required in _fields(kind):
-        if name in value and typing.get_origin(hint) is typing.Literal:
-            if not any(_stands_for(choice, value[name]) for choice in typing.get_args(hint)):
-                return False
-        elif is_required and name not in value:
+    return fits_literals(kind, value) and all(name in value for name, _, is_required in _fields(kind) if is_required)
+
+
+@functools.lru_cache(1024)
+def _literals(kind: Any) -> dict[str, tuple[Any, ...]]:
+    return {name: typing.get_args(hint) for name, hint, _ in _fields(kind) if typing.get_origin(hint) is typing.Literal}
+
+
+def fits_literals(kind: Any, value: dict[str, Any]) -> bool:
+    for name, choices in _literals(kind).items():
+        if name in value and not any(_stands_for(choice, value[name]) for choice in choices):
             return False
     return True
+
+
+def literals_differ(models: list[Any]) -> bool:
+    """Says whether any two of the classes have a Literal field of the same name, with no value in common."""
+    pairs = itertools.combinations(map(_literals, models), 2)
+    return all(any(set(a[name]).isdisjoint(b[name]) for name in a.keys() & b.keys()) for a, b in pairs)
 
 
 @functools.lru_cache(1024)
@@ -300,14 +318,10 @@ def types_for_title(into: Any, title: str) -> list[Any]:
     """Returns the types of a union that an object with this title may become."""
     hints = _members(into)
     models = list(filter(is_model, hints))
-    if len(models) < 2 or all(map(has_literal, models)):
-        return hints
     named = [kind for kind in models if _has_title(kind, title)]
+    if len(models) < 2 or (not named and literals_differ(models)):
+        return hints
     return [hint for hint in hints if hint in named or hint is NoneType or not (named or hint in models)]
-
-
-def has_literal(kind: Any) -> bool:
-    return any(typing.get_origin(hint) is typing.Literal for _, hint, _ in _fields(kind))
 
 
 class Loader:
@@ -365,8 +379,10 @@ class Loader:
         return load
 
     def _union(self, hints: list[Any]) -> Convert:
-        if real_class(datetime.datetime) in hints:  # it would take a date's text for midnight
-            hints = sorted(hints, key=lambda hint: hint is not real_class(datetime.date))
+        day, moment = real_class(datetime.date), real_class(datetime.datetime)
+        if day in hints and moment in hints[: hints.index(day)]:  # it would take a date's text for midnight
+            hints.remove(day)
+            hints.insert(hints.index(moment), day)
         others = [self._compile(hint) for hint in hints if hint is not NoneType]
         models = {hint: self._compile(hint) for hint in hints if is_model(hint)}
         rest = [self._compile(hint) for hint in hints if not is_model(hint)]
@@ -380,7 +396,7 @@ class Loader:
             if type(value) is dict and (fitting := [kind for kind in models if _fits(kind, value)]):
                 best = [kind for kind in fitting if value.keys() <= {field[0] for field in _fields(kind)}] or fitting
                 if len(best) > 1:
-                    raise Mismatch(f"the value fits more than one of {names}: give each class a Literal field")
+                    raise Mismatch(f"the value fits more than one of {names}: add a Literal field that differs")
                 return models[best[0]](value)
             for convert in rest:
                 with contextlib.suppress(ValueError, ArithmeticError):

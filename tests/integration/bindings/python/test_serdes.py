@@ -324,14 +324,60 @@ def test_a_map_and_a_record_keep_their_type(registry, carry, style, mapping):
         assert found == branch[1] and type(found) in (dict, Home)
 
 
-def test_a_pydantic_subclass_that_names_a_record_keeps_its_fields(registry, carry):
+def test_one_class_may_hold_the_symbols_of_two_enums(registry, carry):
+    def writer(*symbols):
+        return AvroSerializer(registry, [SIZE | {"symbols": ["S"]}, SIZE | {"name": "More", "symbols": list(symbols)}])
+
+    assert carry(writer("L"), Size.LARGE, AvroDeserializer(registry, into=Size)) is Size.LARGE
+    with pytest.raises(errors.SerializationError, match="not a valid Size"):
+        carry(writer("L", "R"), Size.LARGE, AvroDeserializer(registry))
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_class_that_a_literal_chooses_gets_its_own_types(registry, carry, style):
+    Shirt, Shoe = (enum.StrEnum(name, {"SMALL": "S"}) for name in ("Shirt", "Shoe"))
+    On = model(style, "On", kind=Literal["on"], a=Shirt | Shoe, b=list[Shirt], day=int)
+    Off = model(style, "Off", kind=Literal["off"], a=None, b=list[Shoe], day=date)
+    union = ["null", SIZE | {"name": "Shirt"}, SIZE | {"name": "Shoe"}]
+    writer = AvroSerializer(registry, record("Event", kind="string", a=union, b=array([SIZE, "string"]), day=DATE))
+    on, off = On(kind="on", a=Shoe.SMALL, b=[Shirt.SMALL], day=1), Off(kind="off", a=None, b=[Shoe.SMALL], day=date.min)
+    for value in (on, off):
+        assert repr(carry(writer, value, AvroDeserializer(registry, into=On | Off))) == repr(value)
+
+
+def test_a_shared_literal_does_not_choose_a_class(registry):
+    def read(serializer, deserializer):
+        context = SerializationContext(uuid.uuid4().hex)
+        data = serializer.serialize({"unit": "EUR"}, context)
+        return deserializer(registry, into=Paid | Lost).deserialize(data, context)
+
+    Paid = model("dataclass", "Paid", unit=Literal["EUR", "USD"], amount=int)
+    Lost = model("dataclass", "Lost", unit=Literal["EUR"])
+    with pytest.raises(errors.SerializationError, match="Sent needs exactly one"):
+        read(JsonSerializer(registry, {"title": "Sent", "properties": {}}), JsonDeserializer)
+    with pytest.raises(errors.SerializationError, match="Sent needs exactly one"):
+        read(AvroSerializer(registry, record("Sent", unit="string")), AvroDeserializer)
+    Paid = model("dataclass", "Paid", unit=Literal["EUR"])
+    assert read(JsonSerializer(registry, {"title": "Lost", "properties": {}}), JsonDeserializer) == Lost("EUR")
+
+
+@pytest.mark.parametrize("holder", ["list", "root"])
+def test_a_pydantic_subclass_that_names_a_record_keeps_its_fields_or_is_refused(registry, carry, holder):
+    def write(item):
+        hint = list[item] if holder == "list" else pydantic.RootModel[list[item]]
+        Log = model("pydantic", "Log", events=hint, last=Event)
+        return carry(writer, Log(events=[paid], last=paid), AvroDeserializer(registry))
+
     Event = model("pydantic", "Event", id=int)
     Paid = pydantic.create_model("Paid", __base__=Event, amount=int)
-    Log, paid = model("pydantic", "Log", events=list[Event], last=Event), Paid(id=1, amount=5)
+    paid, hide = Paid(id=1, amount=5), pydantic.PlainSerializer(lambda event: {"id": event.id})
     union = [record("Paid", id="int", amount=("int", 0)), record("Event", id="int")]
     writer = AvroSerializer(registry, record("Log", events=array(union), last="Event"))
-    found = carry(writer, Log(events=[paid], last=paid), AvroDeserializer(registry))
-    assert found == {"events": [{"id": 1, "amount": 5}], "last": {"id": 1}}
+    assert write(pydantic.SerializeAsAny[Event]) == {"events": [{"id": 1, "amount": 5}], "last": {"id": 1}}
+    assert write(Annotated[Paid, hide])["events"] == [{"id": 1, "amount": 0}]
+    for item in (Annotated[Event, hide], Event):
+        with pytest.raises(errors.SerializationError, match="Paid.amount.*SerializeAsAny"):
+            write(item)
 
 
 def test_a_json_event_keeps_its_type(registry):
@@ -356,7 +402,7 @@ def test_a_json_event_keeps_its_type(registry):
 @pytest.mark.parametrize(
     "into, value",
     [(list[datetime | date], [date(2026, 1, 2), datetime(2026, 1, 2)]), (dict[float, int], {1.5: 1})]
-    + [(dict[socket.AddressFamily, int], {socket.AF_INET: 1})],
+    + [(dict[socket.AddressFamily, int], {socket.AF_INET: 1}), (Decimal | datetime | date, Decimal(20200101))],
 )
 def test_json_reads_back_what_it_has_written_as_text(registry, carry, into, value):
     assert repr(carry(JsonSerializer(registry, {}), value, JsonDeserializer(registry, into=into))) == repr(value)
