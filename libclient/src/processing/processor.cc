@@ -23,6 +23,9 @@ constexpr Duration kFinalCommitTimeout = std::chrono::seconds(5);
 /// How often to check what wakes no poll: a session that is renewed, or room that becomes free.
 constexpr Duration kCheckInterval = Millis(50);
 constexpr Duration kHandlerCheckInterval = std::chrono::seconds(1);
+/// The offsets of an empty KIP-848 group expire by the time of their last commit. Renewing them at each commit would
+/// often store a deleted topic's offset for its successor.
+constexpr Duration kRenewalInterval = std::chrono::hours(1);
 /// So many responses may wait in memory even if maxBufferedBytes is used up.
 constexpr std::int64_t kMinFetchedResponses = 4;
 
@@ -185,11 +188,16 @@ Error Processor::pause(const TopicPartition& partition) {
 Error Processor::commitAsync(TimePoint now) {
   dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });  // also when no records arrive
   reportSlowHandlers(now);
+  if (now >= nextRenewal_) {
+    nextRenewal_ = now + kRenewalInterval;
+    dispatcher_->with([](Scheduler& scheduler) { scheduler.forgetCommittedOffsets(); });
+  }
+  const OffsetMap resets = consumer_->heldResets();
   const OffsetMap positions = consumer_->positions();
-  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions); });
+  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions, resets); });
   mayCommitEarly_ = commit.offsets.empty();
   if (commit.offsets.empty()) {
-    nextCommit_ = now + settings_.commitInterval;
+    nextCommit_ = now + std::max<Duration>(settings_.commitInterval, Millis(10));
     return {};
   }
   nextCommit_ = TimePoint::max();
@@ -254,7 +262,7 @@ void Processor::onPartitionsRevoked(const TopicPartitions& partitions) {
     release(partitions, clock_.now() + std::min<Duration>(settings_.options.drainTimeout, limit));
   const TimePoint deadline = std::min(leaveBy_, clock_.now() + std::min(kFinalCommitTimeout, limit / 2));
   if (const Error error = commitFinalOffsets(deadline))
-    log_.warn("some finished records may be handled again, because a commit failed: {}", error.message());
+    log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
   for (const TopicPartition& partition : partitions) finalOffsets_.erase(partition);
   consumer_->wakeup();  // the commit may have consumed a wakeup
 }
@@ -300,8 +308,7 @@ void Processor::abandon(const TopicPartitions& partitions) {
 
 Error Processor::commitFinalOffsets(TimePoint deadline) {
   while (!finalOffsets_.empty()) {
-    const Error error =
-        consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()), /*givesUpOnDeletedTopics=*/true);
+    const Error error = consumer_->commitSync(finalOffsets_, millisUntil(deadline, clock_.now()));
     if (!error) break;
     if (error.code() != ErrorCode::Wakeup || clock_.now() >= deadline) return error;
   }
@@ -318,7 +325,7 @@ void Processor::finish() {
     error = poll(std::min(leaveBy_, clock_.now() + settings_.retryBackoff));
     if (!error) error = commitFinalOffsets(leaveBy_);
   }
-  if (error) log_.warn("some finished records may be handled again, because a commit failed: {}", error.message());
+  if (error) log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
 }
 
 Metrics Processor::metrics() const {

@@ -78,7 +78,8 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
                               .memory = std::chrono::hours(1)}};
   TimePoint nextHandlerCheck_ = {};
   bool hasSession_ = false;
-  TimePoint nextCommit_ = {};  ///< TimePoint::max() while a commit is under way
+  TimePoint nextCommit_ = {};   ///< TimePoint::max() while a commit is under way
+  TimePoint nextRenewal_ = {};  ///< when unchanged offsets are committed again
   bool mayCommitEarly_ = true;
   OffsetMap finalOffsets_;                ///< of released partitions that this member still owns
   TimePoint leaveBy_ = TimePoint::max();  ///< set when all partitions are released for a stop

@@ -394,19 +394,26 @@ bool Scheduler::isAnySafe(const OffsetMap& positions) const {
   });
 }
 
-Commit Scheduler::startCommit(const OffsetMap& positions) {
+Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& resets) {
   wantsCommit_ = false;
   Commit commit;
   for (const auto& [partition, position] : positions) {
     Assignment* assignment = find(partition);
     if (assignment == nullptr) continue;
     reviewPause(*assignment);
+    OffsetAndMetadata offset = safeOffset(*assignment, position);
     const std::int64_t sequence = firstUnfinished(*assignment);
     assignment->sentSequence = sequence;
-    commit.progress.push_back({assignment->number, sequence});
-    commit.offsets.emplace(partition, safeOffset(*assignment, position));
+    const bool isReset = offset.offset == position.offset && resets.contains(partition);
+    if (!isReset && offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
+    commit.progress.push_back({assignment->number, sequence, offset.offset});
+    commit.offsets.emplace(partition, std::move(offset));
   }
   return commit;
+}
+
+void Scheduler::forgetCommittedOffsets() noexcept {
+  for (auto& [number, assignment] : assignments_) assignment.committedOffset = -1;
 }
 
 void Scheduler::onCommitted(const std::vector<Commit::Progress>& progress, const OffsetMap& stored) {
@@ -414,6 +421,7 @@ void Scheduler::onCommitted(const std::vector<Commit::Progress>& progress, const
     const auto found = assignments_.find(entry.assignment);
     if (found == assignments_.end() || found->second.isAbandoned || !stored.contains(found->second.partition)) continue;
     found->second.committedSequence = entry.sequence;
+    found->second.committedOffset = entry.offset;
     maybeResume(found->second);
   }
 }

@@ -62,6 +62,7 @@ struct Assignment {
   std::int64_t nextSequence = 0;
   std::int64_t sentSequence = 0;  ///< of the last commit that was started
   std::int64_t committedSequence = 0;
+  std::int64_t committedOffset = -1;
   /// The position jumped back to `rewoundTo` just before the record `rewoundAt`. Earlier offsets belong to another log.
   std::int64_t rewoundAt = 0;
   std::int64_t rewoundTo = 0;
@@ -100,6 +101,7 @@ struct Commit {
   struct Progress {
     std::uint64_t assignment = 0;
     std::int64_t sequence = 0;
+    std::int64_t offset = 0;
   };
   OffsetMap offsets = {};
   std::vector<Progress> progress = {};
@@ -182,9 +184,12 @@ class Scheduler {
   [[nodiscard]] bool wantsCommit() const noexcept { return wantsCommit_; }
   /// Returns true if one of these positions has no unfinished record before it.
   [[nodiscard]] bool isAnySafe(const OffsetMap& positions) const;
-  /// Returns the safe offsets of the partitions in `positions`. Every record before a position must have been
-  /// admitted. Also resumes those for which other partitions have made room.
-  [[nodiscard]] Commit startCommit(const OffsetMap& positions);
+  /// Returns the safe offsets of the partitions in `positions`, unless they are committed already. Every record before
+  /// a position must have been admitted. Also resumes those for which other partitions have made room.
+  /// An offset in `resets` is returned even if it was committed before, because its topic may be a new one.
+  [[nodiscard]] Commit startCommit(const OffsetMap& positions, const OffsetMap& resets = {});
+  /// Makes startCommit() return unchanged offsets too, until they are committed again.
+  void forgetCommittedOffsets() noexcept;
   /// Notes the progress of the partitions in `stored`.
   void onCommitted(const std::vector<Commit::Progress>& progress, const OffsetMap& stored);
 

@@ -124,7 +124,7 @@ Result<Settings> Settings::from(const Config& given, Options options) {
   settings.producer = producerConfig(valid);
   const auto get = [&](auto key) { return settings.consumer.get(key, ClientKind::Consumer); };
   settings.group = get(config::groupId);
-  settings.commitInterval = std::max(get(config::autoCommitIntervalMs), Millis(10));  // 0 would be a busy loop
+  settings.commitInterval = get(config::autoCommitIntervalMs);
   settings.retryBackoff = std::min(get(config::retryBackoffMs), get(config::retryBackoffMaxMs));
   settings.maxPollInterval = get(config::maxPollIntervalMs);
   const bool isClassic = ::strcasecmp(get(config::groupProtocol).c_str(), "classic") == 0;

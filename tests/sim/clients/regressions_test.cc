@@ -38,7 +38,7 @@ class ClientCases : public ::testing::Test {
   /// Runs an application to completion.
   void play(std::function<void()> app) {
     world_.start("application", std::move(app));
-    EXPECT_EQ(world_.run(1h), World::StopReason::AllDone) << world_.waitingThreadNames();
+    EXPECT_EQ(world_.run(2h), World::StopReason::AllDone) << world_.waitingThreadNames();
   }
   Config config(const Settings& more = {}) {
     Config config{{"bootstrap.servers", cluster_->bootstrap()}};
@@ -934,19 +934,20 @@ TEST_F(ClientCases, NoHandlerStartsWhileARebalanceMayHaveTimedOut) {
   });
 }
 
-TEST_F(ClientCases, AParallelConsumersLastCommitDoesNotWaitForADeletedTopic) {
+TEST_F(ClientCases, AParallelConsumerRenewsAnIdleOffsetEveryHour) {
   start({.brokers = 1});
   cluster_->createTopic("t", 1);
+  int renewals = 0;
+  cluster_->onCommit = [&](const ObservedCommit&) { renewals += world_.sinceStart() > 1min ? 1 : 0; };
   play([&] {
     fill("t");
-    ParallelConsumer<std::string, std::string> consumer(readerConfig({{"group.id", "g"}}));
-    TimePoint stoppedAt;
+    ParallelConsumer<std::string, std::string> consumer(
+        readerConfig({{"group.id", "g"}, {"fetch.max.wait.ms", "20000"}}));
     consumer.run({"t"}, [&](const ConsumerRecord<std::string, std::string>&) {
-      cluster_->denials[protocol::ApiKey::OffsetCommit] = ErrorCode::UnknownTopicOrPartition;
-      stoppedAt = world_.now();
+      world_.sleep(61min);
+      EXPECT_EQ(renewals, 1);
       consumer.stop();
     });
-    EXPECT_LT(world_.now() - stoppedAt, 2s);
   });
 }
 

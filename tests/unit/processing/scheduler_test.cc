@@ -115,22 +115,11 @@ TEST_F(Scheduling, ReadingStopsAtAFixedDistanceFromTheCommittedOffset) {
   EXPECT_EQ(scheduler.takeResumed(), TopicPartitions{first});
 }
 
-TEST_F(Scheduling, OnlyTheStoredPartOfACommitMakesRoom) {
-  Scheduler& scheduler = make({.maxUncommittedRecords = 4});
-  add(first, 0, "a");
-  add(second, 0, "bc");
-  runAll();
+TEST_F(Scheduling, OnlyTheRefusedPartOfACommitIsRepeated) {
+  Scheduler& scheduler = make({});
   const OffsetMap positions{{first, {.offset = 1}}, {second, {.offset = 2}}};
   scheduler.onCommitted(scheduler.startCommit(positions).progress, {{first, {.offset = 1}}});
-  EXPECT_EQ(scheduler.capacity(first).records, 4);
-  EXPECT_EQ(scheduler.capacity(second).records, 2);
-}
-
-TEST_F(Scheduling, AnUnchangedOffsetIsCommittedAgainSoThatItDoesNotExpire) {
-  Scheduler& scheduler = make({});
-  const OffsetMap positions{{first, {.offset = 1}}};
-  scheduler.onCommitted(scheduler.startCommit(positions).progress, positions);
-  EXPECT_EQ(scheduler.startCommit(positions).offsets, positions);
+  EXPECT_EQ(scheduler.startCommit(positions).offsets, (OffsetMap{{second, {.offset = 2}}}));
 }
 
 TEST_F(Scheduling, AHotKeyFillsOnlyItsPartitionsShare) {
@@ -182,10 +171,12 @@ TEST_F(Scheduling, AResetIsCommittedOnlyAfterTheRecordsBeforeIt) {
   add(first, 2, "a");
   const OffsetMap reset{{first, {.offset = 9}}};
   EXPECT_FALSE(scheduler.isAnySafe(reset));
-  EXPECT_EQ(scheduler.startCommit(reset).offsets.at(first).offset, 2);
+  EXPECT_EQ(scheduler.startCommit(reset, reset).offsets.at(first).offset, 2);
   runAll();
   EXPECT_TRUE(scheduler.isAnySafe(reset));
-  EXPECT_EQ(scheduler.startCommit(reset).offsets, reset);
+  scheduler.onCommitted(scheduler.startCommit(reset, reset).progress, reset);
+  EXPECT_TRUE(scheduler.startCommit(reset).offsets.empty());
+  EXPECT_EQ(scheduler.startCommit(reset, reset).offsets, reset) << "a second reset may be in a new topic";
 }
 
 TEST_F(Scheduling, FetchedBatchesStopFurtherFetchesAndOnlyAStuckPartitionLosesThem) {

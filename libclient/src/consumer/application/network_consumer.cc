@@ -515,12 +515,10 @@ void NetworkConsumer::rearm() noexcept {
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline, bool givesUpOnDeletedTopics) {
+Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
-  const auto awaited = commits_.startAwaited({.offsets = std::move(offsets),
-                                              .givesUpOnDeletedTopics = givesUpOnDeletedTopics,
-                                              .deadline = deadline,
-                                              .abandoned = abandoned});
+  const auto awaited =
+      commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
   const TimePoint end = link_.withGrace(deadline);
   const Result<void> result = link_.await(*awaited, end);
   if (end > deadline) *abandoned = true;  // as in Java, a commit with no time left is still sent once
@@ -553,18 +551,13 @@ Error NetworkConsumer::runCommitCallbacks() {
 }
 
 Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
-  return commitSync(std::move(offsets), timeout, /*givesUpOnDeletedTopics=*/false);
-}
-
-Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout, bool givesUpOnDeletedTopics) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = deadlineOf(timeout);
   if (Error error = prepareCommit(offsets)) return error;
   if (Error error = runCommitCallbacks()) return error;
-  Error error =
-      offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline, givesUpOnDeletedTopics);
+  Error error = offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline);
   if (error.code() != ErrorCode::Wakeup) commits_.runCallbacks();  // a callback's exception would swallow the wakeup
   return error;
 }

@@ -102,8 +102,6 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   // For the parallel consumer, which calls them on its polling thread.
   /// Returns the positions that are known.
   [[nodiscard]] OffsetMap positions() const;
-  /// Like commitSync(), but can fail at once for a deleted topic. The other offsets are stored even then.
-  Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout, bool givesUpOnDeletedTopics);
   /// Like commitAsync(). Before the callback runs, `stored` gets the offsets that were stored in spite of any error.
   Error commitAsync(std::optional<OffsetMap> offsets, std::shared_ptr<OffsetMap> stored, CommitCallback callback);
   /// Holds partitions after a reset as holdForTransactions() does, but keeps reading while the member rejoins.
@@ -169,7 +167,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error checkSubscribable() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
-  [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline, bool givesUpOnDeletedTopics);
+  [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline);
   [[nodiscard]] Error runCommitCallbacks();
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
   [[nodiscard]] Error setPaused(const TopicPartitions& partitions, bool paused);

@@ -215,6 +215,7 @@ TEST_F(ParallelRun, ARefusedOffsetDoesNotStopTheOtherPartitions) {
   };
   const std::jthread runner([&](std::stop_token stop) { consumer.run({"jobs", "gone"}, handler, stop); });
   EXPECT_EQ(cluster.awaitCommitted("g", "jobs", 0, 41), 41);
+  cluster.createTopic("gone");  // or the last commit would wait for it
   cluster.heal();
 }
 
