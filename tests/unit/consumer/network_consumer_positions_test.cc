@@ -195,7 +195,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
   fixture.recreate();
-  ++fixture.broker.generation;
+  fixture.broker.generation += 2;  // the rejoin took two attempts
   fixture.broker.committed[kT0] = {3, {}, ""};
   fixture.broker.silent = false;
   fixture.expireFetches();
@@ -205,6 +205,10 @@ TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
 
 TEST(RecreatedTopic, ContinuesAtAnotherMembersCommitThatEqualsOurOldPosition) {
   RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, /*subscribes=*/true);
+  fixture.broker.assignment = {};
+  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.broker.assignment = {kT0};
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());

@@ -78,6 +78,7 @@ struct PartitionState {
   std::optional<SavedPosition> beforeIdChange = {};
   /// The generation or member epoch in which the partition was added or, later, revoked.
   std::int32_t generation = -1;
+  bool wasLeftOut = false;  ///< an assignment has lacked the partition since it was revoked
   std::int64_t nextFetch = 0;
   std::int32_t sessionNode = -1;    ///< the broker whose fetch session wants the partition, or -1
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher

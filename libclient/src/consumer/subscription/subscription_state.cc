@@ -160,6 +160,7 @@ void SubscriptionState::assignByGroup(const TopicPartitions& partitions, std::in
     if (partitions_.find(partition) == nullptr) added.try_emplace(partition, makeState(partition, generation));
   }
   partitions_.replace(partitions, std::move(added));
+  for (auto& [name, state] : revoked_) state.wasLeftOut |= partitions_.find(name) == nullptr;
   markLeaving();
   awaitsPoll_ = true;
 }
@@ -271,8 +272,8 @@ void SubscriptionState::startAtCommit(PartitionState& state, const Position& com
   const auto before = revoked_.find(*state.name);
   if (before != revoked_.end() && before->second.position.offset == committed.offset) {
     const std::int64_t generations = std::int64_t{state.generation} - before->second.generation;
-    const bool hadNoOtherOwner = generations == 0 || generations == 1;
-    if (hadNoOtherOwner) inherit(state, before->second);
+    const bool hadOtherOwner = before->second.wasLeftOut && generations > 1;
+    if (!hadOtherOwner) inherit(state, before->second);
   }
   startAt(state, committed, /*validate=*/true);
 }
