@@ -76,7 +76,7 @@ TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAs
 }
 
 TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldRecords) {
-  start();
+  start(Config().set("max.poll.records", 2));
   assign({0});
   const auto isStrict = [this](std::int32_t throttleMs) {
     auto call = network.find<Fetch>();
@@ -84,12 +84,19 @@ TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldR
     poll();
     return call.request.shareAcquireMode == 1;
   };
-  EXPECT_TRUE(isStrict(0));
+  EXPECT_TRUE(isStrict(100));  // without a backlog, nothing was withheld
+  respondToFetch(makeBatch({.count = 5}), {{0, 1, 1}});
+  EXPECT_EQ(poll(), "0 1");
+  poll();
   EXPECT_TRUE(isStrict(100));
   for (int second = 5; second <= 600; second += 5) {
     loop.advance(Millis(5000));
     assign({0});
-    ASSERT_FALSE(isStrict(0)) << second;
+    poll();
+    if (second <= 10)
+      ASSERT_TRUE(hasNoPendingRequest()) << "the quota is still used up";
+    else
+      ASSERT_FALSE(isStrict(0)) << second;
   }
   EXPECT_TRUE(isStrict(0));
 }

@@ -13,6 +13,7 @@ constexpr std::int32_t kClosingShareEpoch = -1;
 constexpr std::int8_t kBatchOptimizedMode = 0;
 constexpr std::int8_t kRecordLimitMode = 1;
 constexpr std::chrono::minutes kThrottleMemory{10};
+constexpr std::chrono::seconds kQuotaWindow{11};  ///< the default of quota.window.num times quota.window.size.seconds
 
 bool endsShareSession(ErrorCode code) {
   return code == ErrorCode::ShareSessionNotFound || code == ErrorCode::InvalidShareSessionEpoch ||
@@ -44,6 +45,19 @@ void addBatches(std::vector<OutcomeRange>& ranges, Partition& partition) {
                                                 .lastOffset = range.last,
                                                 .acknowledgeTypes = {static_cast<std::int8_t>(range.type)}});
   }
+}
+
+std::int64_t countAcquired(const protocol::ShareFetchResponse& response) noexcept {
+  std::int64_t count = 0;
+  for (const auto& topic : response.responses) {
+    for (const auto& data : topic.partitions) {
+      for (const auto& range : data.acquiredRecords) {
+        if (range.firstOffset >= 0 && range.firstOffset <= range.lastOffset)
+          count += 1 + std::min<std::int64_t>(range.lastOffset - range.firstOffset, INT32_MAX);
+      }
+    }
+  }
+  return count;
 }
 
 }  // namespace
@@ -147,11 +161,8 @@ protocol::ShareFetchRequest ShareSession::makeFetchRequest(Goal goal) {
   auto request = startRequest<protocol::ShareFetchRequest>(added);
   KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
-  // Apache Kafka uses up a delivery of the records that a throttle withholds. A strict limit would keep exceeding the
-  // quota, because each fetch brings its whole batch again.
-  const bool isStrict = settings_.acquireMode == AcquireMode::RecordLimit ||
-                        (settings_.acquireMode == AcquireMode::Unset && !withheldAt_);
-  request.shareAcquireMode = isStrict ? kRecordLimitMode : kBatchOptimizedMode;
+  const bool locksWholeBatches = settings_.acquireMode == AcquireMode::BatchOptimized || withheldAt_;
+  request.shareAcquireMode = locksWholeBatches ? kBatchOptimizedMode : kRecordLimitMode;
   request.maxBytes = 0;
   inFlightGoal_ = goal;
   if (goal != Goal::Records) return request;
@@ -211,13 +222,25 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
     fetchRetryAt_ = now + settings_.backoff.after(failures_);
   } else {
     failures_ = 0;
+    const std::int64_t acquired = countAcquired(*response);
     readPartitions(*response, out);
-    if (response->throttleTimeMs > 0 && inFlightGoal_ == Goal::Records && out.acquired.empty()) withheldAt_ = now;
-    if (withheldAt_ && now - *withheldAt_ >= kThrottleMemory) withheldAt_.reset();
     // The broker responds at once while a partition has an error.
     if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
+    if (inFlightGoal_ == Goal::Records) adaptToQuota(acquired, response->throttleTimeMs > 0, now);
   }
   finishSent(out);
+}
+
+/// Apache Kafka uses up a delivery of the records that a throttle withholds. A strict limit would keep exceeding the
+/// quota, because each fetch brings its whole batch again. So wait until the broker has forgotten those fetches, which
+/// takes longer than its throttle, and then use Java's mode.
+void ShareSession::adaptToQuota(std::int64_t acquired, bool isThrottled, TimePoint now) noexcept {
+  const bool hadBacklog = std::exchange(wasLastFetchFull_, acquired >= maxRecords_);
+  if (settings_.acquireMode == AcquireMode::Unset && hadBacklog && isThrottled && acquired == 0) {
+    if (!withheldAt_) fetchRetryAt_ = now + kQuotaWindow;
+    withheldAt_ = now;
+  }
+  if (withheldAt_ && now - *withheldAt_ >= kThrottleMemory) withheldAt_.reset();
 }
 
 void ShareSession::readPartitions(protocol::ShareFetchResponse& response, ShareResults& out) {
