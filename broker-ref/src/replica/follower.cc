@@ -76,9 +76,10 @@ namespace {
     return FollowResult::Emptied;
   }
   log::CompactionHistory& history = log.compactionHistory();
+  const bool isNoted = history.replacedBelow >= std::min(compacted, gapsEnd);
   history.replacedBelow = std::max(history.replacedBelow, compacted);
   if (!missesDeletions || history.deletionsGoneBelow >= std::min(deletionsGoneBelow, gapsEnd))
-    return FollowResult::Appended;
+    return isNoted ? FollowResult::Appended : FollowResult::Postponed;
   history.deletionsGoneBelow = deletionsGoneBelow;
   return FollowResult::Postponed;
 }

@@ -76,12 +76,14 @@ class FollowerAtGap : public FollowerAtLogStart {
 };
 
 TEST_F(FollowerAtGap, KeepsItsLogIfItHasEveryDeletionThatIsGone) {
+  EXPECT_EQ(fetch(3), FollowResult::Postponed) << "a crash must not forget that the log has gaps";
   EXPECT_EQ(fetch(3), FollowResult::Appended);
   EXPECT_EQ(log_->compactionHistory().replacedBelow, 9);
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 0);
 }
 
 TEST_F(FollowerAtGap, AnyGapMayHideADeletionIfItLeadsWithoutTheRecordsThatCausedTheGap) {
+  ASSERT_EQ(fetch(0), FollowResult::Postponed);
   ASSERT_EQ(fetch(0), FollowResult::Appended);
   ASSERT_TRUE(log_->startLeaderEpoch(1));
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 6);
