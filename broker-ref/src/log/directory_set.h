@@ -42,7 +42,7 @@ struct LogDirectory {
   bool needsRecovery = false;         ///< one of its logs could not be opened or closed
   bool hasCleanerCheckpoint = false;  ///< the file is written only once a log here has been compacted
   Error checkpointFailure = {};       ///< why the last Checkpointer::save() failed here, if it did
-  /// Runs its slow I/O in order. Each directory has its own, so that a sync that hangs holds up no other disk.
+  /// Runs its slow I/O in order. Each directory has its own, so that a sync that hangs holds up no other's.
   Executor* worker = nullptr;
   std::unique_ptr<DirectoryLock> lock = {};
   std::vector<std::string> leftovers = {};                        ///< "-delete" directories that wait to be removed

@@ -119,10 +119,10 @@ SequenceVerdict PartitionLog::checkProducer(const StampedBatch& batch, const App
   SequenceVerdict verdict;
   if (options.origin == AppendOrigin::Client) verdict = producers_->check(batch.header);
   if (verdict.error && producers_->mayFollowCleanedBatches(batch.header, history_.replacedBelow)) {
-    // This replica cannot know when the producer last wrote, so it goes by the timestamp, as Kafka always does.
+    // Accepting the gap could lose a live producer's batch. After this error, clients go on with a new epoch.
     const std::int64_t wroteAt = config_.ages.backdate(producers_->all().at(batch.header.producerId).lastTimestamp);
     if (wroteAt <= options.nowMillis - config_.producerIdExpirationMs)
-      verdict = producers_->checkAsUnknown(batch.header);
+      verdict.error = Error(ErrorCode::UnknownProducerId, "the producer may have expired");
   }
   if (verdict.error || verdict.duplicate) return verdict;
   return {.error = producers_->checkTransaction(batch.header, options.guard)};

@@ -81,16 +81,14 @@ const ProducerEntry* RecentBatches::find(std::int64_t producerId) const noexcept
   return found == producers_.end() ? nullptr : &found->second;
 }
 
-SequenceVerdict ProducerStates::checkAsUnknown(const BatchHeader& batch) const {
-  const auto verifying = verifications_.find(batch.producerId);
-  if (verifying == verifications_.end()) return {};
-  const std::int32_t first = verifying->second.isV2 ? 0 : verifying->second.lowestSequence;
-  return {.error = batch.baseSequence > first ? outOfOrder(batch, first) : Error()};
-}
-
 SequenceVerdict ProducerStates::check(const BatchHeader& batch) const {
   const auto found = producers_.find(batch.producerId);
-  if (found == producers_.end()) return checkAsUnknown(batch);
+  if (found == producers_.end()) {
+    const auto verifying = verifications_.find(batch.producerId);
+    if (verifying == verifications_.end()) return {};
+    const std::int32_t first = verifying->second.isV2 ? 0 : verifying->second.lowestSequence;
+    return {.error = batch.baseSequence > first ? outOfOrder(batch, first) : Error()};
+  }
   const ProducerEntry& entry = found->second;
   if (batch.producerEpoch == entry.epoch)
     if (const BatchMetadata* stored = entry.find(batch.baseSequence, batch.lastSequence()))
@@ -109,15 +107,13 @@ bool ProducerStates::mayFollowCleanedBatches(const BatchHeader& batch, std::int6
   if (found == producers_.end() || found->second.currentTxnFirstOffset >= 0) return false;
   const ProducerEntry& entry = found->second;
   const BatchMetadata last = entry.last() != nullptr ? *entry.last() : BatchMetadata{};
-  if (last.lastOffset + 1 >= std::min(gaplessFrom_, compactedBelow)) return false;
+  if (last.lastOffset + 1 >= compactedBelow) return false;
   if (batch.producerEpoch != entry.epoch) return batch.producerEpoch > entry.epoch;
   const std::int32_t distance = decrementSequence(batch.baseSequence, last.lastSequence);
   return distance > 0 && distance <= INT32_MAX / 2;  // otherwise it is an old retry
 }
 
 void ProducerStates::update(const BatchHeader& batch) {
-  if (batch.baseOffset > mapEndOffset_) gaplessFrom_ = batch.baseOffset;
-  if (batch.count == 0 && !batch.hasProducerId()) gaplessFrom_ = batch.nextOffset();
   mapEndOffset_ = std::max(mapEndOffset_, batch.nextOffset());
   if (!batch.hasProducerId()) return;
   ProducerEntry& entry = producers_[batch.producerId];
@@ -237,7 +233,6 @@ std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
       restoredOffset_ = at;
       lastSnapshotOffset_ = at;
       mapEndOffset_ = at;
-      gaplessFrom_ = at;
       return at;
     }
     if (text) (void)disk_.remove(snapshotPath(at));  // keep an unreadable file, which may be intact
@@ -246,7 +241,6 @@ std::int64_t ProducerStates::restore(std::int64_t from, std::int64_t offset) {
   restoredOffset_ = -1;
   lastSnapshotOffset_ = from;
   mapEndOffset_ = from;
-  gaplessFrom_ = from;
   return from;
 }
 

@@ -97,8 +97,6 @@ class ProducerStates {
 
   /// Checks a client batch's epoch and sequence without changing any state.
   [[nodiscard]] SequenceVerdict check(const record::BatchHeader& batch) const;
-  /// Like check(), for a producer without state.
-  [[nodiscard]] SequenceVerdict checkAsUnknown(const record::BatchHeader& batch) const;
   /// Returns true if the batch may follow batches of its producer that this replica has never seen. The leader's
   /// cleaner drops the last batches of an expired producer, but a follower may still learn of it from earlier ones.
   [[nodiscard]] bool mayFollowCleanedBatches(const record::BatchHeader& batch, std::int64_t compactedBelow) const;
@@ -169,7 +167,6 @@ class ProducerStates {
   std::int64_t restoredOffset_ = -1;
   std::vector<std::int64_t> snapshots_;  ///< ascending
   std::vector<std::string> unsynced_;    ///< paths
-  std::int64_t gaplessFrom_ = 0;         ///< update() has seen every batch that was ever written from this offset on
 };
 
 }  // namespace klamm::broker::log

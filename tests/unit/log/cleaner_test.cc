@@ -174,7 +174,7 @@ TEST_F(Compaction, LastBatchOfProducer) {
   EXPECT_EQ(replica_->producers().all().at(9).epoch, 5);
 }
 
-TEST_F(Compaction, AnExpiredProducerContinuesOnANewReplica) {
+TEST_F(Compaction, AnExpiredProducerIsUnknownToANewReplica) {
   const auto fieldsOf = [](std::int64_t id, std::int32_t sequence) {
     return record::BatchFields{.producerId = id, .producerEpoch = 0, .baseSequence = sequence};
   };
@@ -195,16 +195,17 @@ TEST_F(Compaction, AnExpiredProducerContinuesOnANewReplica) {
   copyToReplica();
   replica_->compactionHistory() = log().compactionHistory();
   constexpr ErrorCode kRejected = ErrorCode::OutOfOrderSequenceNumber;
-  EXPECT_EQ(send(log(), 9, 2, day), kRejected) << "old timestamps alone do not expire a producer";
-  EXPECT_EQ(send(*replica_.log, 9, 2, day), kRejected) << "no gap follows its batch";
+  EXPECT_NE(send(*replica_.log, 9, 2, day), ErrorCode::None)
+      << "a live producer with old timestamps would lose a batch";
+  EXPECT_EQ(send(*replica_.log, 9, 1, day), ErrorCode::None);
+  EXPECT_EQ(send(*replica_.log, 9, 3, day), kRejected) << "its last batch is no longer in the compacted range";
   EXPECT_EQ(send(*replica_.log, 7, 3, day - 1), kRejected) << "it cannot have expired";
   EXPECT_EQ(send(*replica_.log, 7, 0, day), kRejected) << "an old retry";
-  EXPECT_EQ(send(*replica_.log, 7, 3, day), ErrorCode::None);
-  EXPECT_EQ(send(*replica_.log, 7, 5, day), kRejected) << "its sequence is known again";
+  EXPECT_EQ(send(*replica_.log, 7, 3, day), ErrorCode::UnknownProducerId);
   ASSERT_TRUE(replica_->close());
   LogUnderTest restarted(replicaDisk_, compacted(), /*clean=*/true);
   restarted->compactionHistory() = log().compactionHistory();
-  EXPECT_EQ(send(*restarted.log, 8, 3, day), ErrorCode::None);
+  EXPECT_EQ(send(*restarted.log, 8, 3, day), ErrorCode::UnknownProducerId);
 }
 
 TEST_F(Compaction, LastBatchOfLog) {
