@@ -118,12 +118,6 @@ SequenceVerdict PartitionLog::checkProducer(const StampedBatch& batch, const App
   if (batch.marker) return {.error = producers_->checkMarker(*batch.marker, options.isV2Marker)};
   SequenceVerdict verdict;
   if (options.origin == AppendOrigin::Client) verdict = producers_->check(batch.header);
-  if (verdict.error && producers_->mayFollowCleanedBatches(batch.header, history_.replacedBelow)) {
-    // Accepting the gap could lose a live producer's batch. After this error, clients go on with a new epoch.
-    const std::int64_t wroteAt = config_.ages.backdate(producers_->all().at(batch.header.producerId).lastTimestamp);
-    if (wroteAt <= options.nowMillis - config_.producerIdExpirationMs)
-      verdict.error = Error(ErrorCode::UnknownProducerId, "the producer may have expired");
-  }
   if (verdict.error || verdict.duplicate) return verdict;
   return {.error = producers_->checkTransaction(batch.header, options.guard)};
 }

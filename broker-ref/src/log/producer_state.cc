@@ -102,17 +102,6 @@ SequenceVerdict ProducerStates::check(const BatchHeader& batch) const {
   return {.error = outOfOrder(batch, expected)};
 }
 
-bool ProducerStates::mayFollowCleanedBatches(const BatchHeader& batch, std::int64_t compactedBelow) const {
-  const auto found = producers_.find(batch.producerId);
-  if (found == producers_.end() || found->second.currentTxnFirstOffset >= 0) return false;
-  const ProducerEntry& entry = found->second;
-  const BatchMetadata last = entry.last() != nullptr ? *entry.last() : BatchMetadata{};
-  if (last.lastOffset + 1 >= compactedBelow) return false;
-  if (batch.producerEpoch != entry.epoch) return batch.producerEpoch > entry.epoch;
-  const std::int32_t distance = decrementSequence(batch.baseSequence, last.lastSequence);
-  return distance > 0 && distance <= INT32_MAX / 2;  // otherwise it is an old retry
-}
-
 void ProducerStates::update(const BatchHeader& batch) {
   mapEndOffset_ = std::max(mapEndOffset_, batch.nextOffset());
   if (!batch.hasProducerId()) return;

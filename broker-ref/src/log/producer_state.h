@@ -97,9 +97,6 @@ class ProducerStates {
 
   /// Checks a client batch's epoch and sequence without changing any state.
   [[nodiscard]] SequenceVerdict check(const record::BatchHeader& batch) const;
-  /// Returns true if the batch may follow batches of its producer that this replica has never seen. The leader's
-  /// cleaner drops the last batches of an expired producer, but a follower may still learn of it from earlier ones.
-  [[nodiscard]] bool mayFollowCleanedBatches(const record::BatchHeader& batch, std::int64_t compactedBelow) const;
   /// Records a stored batch, whose offsets must be assigned.
   void update(const record::BatchHeader& batch);
 

@@ -174,40 +174,6 @@ TEST_F(Compaction, LastBatchOfProducer) {
   EXPECT_EQ(replica_->producers().all().at(9).epoch, 5);
 }
 
-TEST_F(Compaction, AnExpiredProducerIsUnknownToANewReplica) {
-  const auto fieldsOf = [](std::int64_t id, std::int32_t sequence) {
-    return record::BatchFields{.producerId = id, .producerEpoch = 0, .baseSequence = sequence};
-  };
-  const std::int64_t day = log().config().producerIdExpirationMs;
-  const auto send = [&](PartitionLog& target, std::int64_t id, std::int32_t sequence, std::int64_t after) {
-    const Buffer batch = keyed("c=1", fieldsOf(id, sequence));
-    return target.appendAsLeader(batch, {.leaderEpoch = 0, .nowMillis = kNow + after}).error.code();
-  };
-  for (const std::int64_t id : {7, 8}) {
-    write("z=0", fieldsOf(id, 0));
-    write(fmt::format("{}=1", id), fieldsOf(id, 1));
-    write("z=2", fieldsOf(id, 2));
-  }
-  log().expireProducers(0);
-  log().expireProducers(day);
-  write("9=0", fieldsOf(9, 0));
-  ASSERT_EQ(cleanAfter(0), "1:7=1 4:8=1 6:9=0 7:z=z");
-  copyToReplica();
-  replica_->compactionHistory() = log().compactionHistory();
-  constexpr ErrorCode kRejected = ErrorCode::OutOfOrderSequenceNumber;
-  EXPECT_NE(send(*replica_.log, 9, 2, day), ErrorCode::None)
-      << "a live producer with old timestamps would lose a batch";
-  EXPECT_EQ(send(*replica_.log, 9, 1, day), ErrorCode::None);
-  EXPECT_EQ(send(*replica_.log, 9, 3, day), kRejected) << "its last batch is no longer in the compacted range";
-  EXPECT_EQ(send(*replica_.log, 7, 3, day - 1), kRejected) << "it cannot have expired";
-  EXPECT_EQ(send(*replica_.log, 7, 0, day), kRejected) << "an old retry";
-  EXPECT_EQ(send(*replica_.log, 7, 3, day), ErrorCode::UnknownProducerId);
-  ASSERT_TRUE(replica_->close());
-  LogUnderTest restarted(replicaDisk_, compacted(), /*clean=*/true);
-  restarted->compactionHistory() = log().compactionHistory();
-  EXPECT_EQ(send(*restarted.log, 8, 3, day), ErrorCode::UnknownProducerId);
-}
-
 TEST_F(Compaction, LastBatchOfLog) {
   write("a=1");
   store(log(), keyed("b=1", inTransaction(7)), 1);
