@@ -238,9 +238,16 @@ class MixedGroup:
 
     def restart_broker(self):
         """Kills and restarts the broker, which reloads the group and its offsets from the log."""
+        # Apache Kafka can take longer than a session to start. A static librdkafka member then fails on its own id.
+        is_slow = isinstance(self.broker, SmallKafkaCluster)
+        fragile = [member for member in self.members if is_slow and member.static and member.make == "librdkafka"]
+        for member in fragile:
+            self.leave(member)
         with self.broker_lock:
             self.broker.restart(pause=self.rng.choice([0, 0, 1, 3]))
             self.broker.restarted_ms = now_ms()
+        for _ in fragile:
+            self.join()
         return "kill and start the broker"
 
     def actions(self):
