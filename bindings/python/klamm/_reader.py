@@ -16,7 +16,7 @@ from typing import Any, TypeAlias
 
 from . import _c as c
 from . import _library, _native, errors
-from ._client import Backend
+from ._client import EXIT_TIMEOUT, Backend
 from ._clock import monotonic
 from ._driver import Call
 from ._listeners import Listeners
@@ -194,6 +194,10 @@ class Reader:
                 await self._wait(deadline - monotonic())
             cursor.is_ready = bool(records) and not self._blocked
             return records
+        except asyncio.CancelledError:
+            if not self._may_end_poll():  # but the listener may be waiting for another cancelled task
+                await self._backend.driver.until(self._may_end_poll, EXIT_TIMEOUT)
+            raise
         finally:
             self._thread = None
 

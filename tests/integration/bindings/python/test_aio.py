@@ -15,6 +15,12 @@ async def cancel(task):
     await asyncio.wait([task])
 
 
+@pytest.fixture
+def short_grace(monkeypatch):
+    """Shortens the time for which a cancelled poll waits for a listener."""
+    monkeypatch.setattr("klamm._reader.EXIT_TIMEOUT", 0.1)
+
+
 @pytest.mark.kafka(config={"auto.create.topics.enable": False})
 async def test_waiting_sends_keep_their_order_and_hold_up_no_other_topic(kafka):
     kafka.create_topic("t")
@@ -195,7 +201,7 @@ async def test_close_by_another_task_ends_the_loop_only_after_the_listener(membe
 
 
 @pytest.mark.parametrize("ending", ["close", "unsubscribe", "rebalance"])
-async def test_coroutines_as_listeners(kafka, member, committed, ending):
+async def test_coroutines_as_listeners(kafka, member, committed, ending, short_grace):
     async def on_partitions_assigned(partitions):
         await may_seek.wait()
         if ("t", 0) in partitions:
@@ -224,7 +230,7 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending):
     assert committed() == (4 if ending == "rebalance" else 3)
 
 
-@pytest.mark.parametrize("ending", ["timeout", "exception"])
+@pytest.mark.parametrize("ending", ["timeout", "exception", "cancellation"])
 async def test_a_poll_ends_only_after_its_listener(member, ending):
     def on_commit(offsets, error):
         if not ended:
@@ -249,14 +255,14 @@ async def test_a_poll_ends_only_after_its_listener(member, ending):
                 if ending == "exception":  # each poll finds a callback that raises
                     consumer.commit_async(on_commit=on_commit)
                     await consumer.committed([("t", 0)])
-                with contextlib.suppress(KeyError):
-                    await consumer.poll(0)
+                with contextlib.suppress(KeyError, TimeoutError):
+                    await (asyncio.wait_for(consumer.poll(), 0.05) if ending == "cancellation" else consumer.poll(0))
                 assert started == ended
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 @pytest.mark.parametrize("listener", ["waits", "raises"])
-async def test_no_position_is_chosen_before_the_listener_has_succeeded(member, protocol, listener):
+async def test_no_position_is_chosen_before_the_listener_has_succeeded(member, protocol, listener, short_grace):
     def on_partitions_assigned(partitions):
         if partitions and listener == "raises":
             raise ConnectionError
