@@ -130,7 +130,7 @@ class Driver:
         self.thread = 0  # that of the loop
         self.reports = Reports()
         self.pipe = Pipe()
-        self.mailbox = _native.Mailbox(self.reports, *self.pipe.ends)
+        self.mailbox = _native.Mailbox(self.reports, self.reports.pending_lines, *self.pipe.ends)
         self.queue = _library.create("queue", c.queue_new)
         self._results = _library.number(c.queue_ready_descriptor, self.queue)
         self._mail = self.pipe.ends[0]
@@ -176,11 +176,13 @@ class Driver:
     async def sleep(self, seconds: float) -> None:
         await self.until(lambda: False, seconds)
 
-    def run_callbacks(self) -> None:
+    def run_callbacks(self, deadline: float = math.inf) -> None:
         """Returns once all reports that have arrived are dispatched."""
         pause = 0.001
         last_round = self.mailbox.rounds + 2  # if another thread is running them, its current round may miss some
         while self.mailbox.rounds < last_round and not self.mailbox.dispatch(True):
+            if monotonic() >= deadline:
+                raise errors.KafkaTimeoutError("timed out while another thread was running delivery callbacks")
             time.sleep(pause)
             pause = min(1.25 * pause, _SLICE)
 

@@ -54,7 +54,7 @@ def try_send(
     headers: Headers,
     partition: int | None,
     timestamp: int | None,
-    receiver: Callable[[RecordMetadata, Any], object] | asyncio.Future[RecordMetadata] | None,
+    receiver: Callable[[RecordMetadata, Any], object] | asyncio.Future[RecordMetadata] | tuple[Any, Any] | None,
     /,
 ) -> bool:
     """Dispatches the mailbox and sends. Returns False if the record has to wait, or after a close or fork."""
@@ -165,7 +165,7 @@ class Owner:
 @final
 class Mailbox:
     rounds: int  # counts the outermost calls of dispatch() that have succeeded
-    def __new__(cls, owner: object, read_end: int, write_end: int, /) -> Mailbox:
+    def __new__(cls, owner: object, pending_lines: list[Any], read_end: int, write_end: int, /) -> Mailbox:
         """dispatch() calls the methods of `owner`; see _reports.py."""
     def attach(self, producer: int, current_sender: Callable[[], int], has_real_threads: bool, /) -> None:
         """Sets the address of the producer that try_send() uses, and those two members of its Failures."""

@@ -240,30 +240,30 @@ class ProducerBackend(Backend):
 
     async def send_and_wait(self, *record: Any) -> RecordMetadata:
         driver = self.driver
-        results: list[RecordMetadata | errors.KafkaError] = []
+        results: list[tuple[RecordMetadata, Any]] = []  # the mailbox appends the metadata and the failure
         sender = self.mailbox.current_sender()
         is_waiting = True
 
-        def report(metadata: RecordMetadata, error: errors.KafkaError | None) -> None:
-            results.append(error or metadata)
-            if error and not is_waiting:
-                driver.reports.on_failed_records(sender, 1, error)
+        def on_result() -> None:
+            if not is_waiting and results and (failure := results.pop()[1]):
+                driver.reports.on_failed_records(sender, 1, errors._exception(*failure))
             driver.wake()
 
         try:
-            if waiter := self.start_send(sender, (*record, report)):
+            if waiter := self.start_send(sender, (*record, (results, on_result))):
                 await self.wait_and_send(waiter)
             while not results:
                 await driver.until(lambda: results, 0.1 if self.mailbox.is_in_callback() else math.inf)
                 self.mailbox.dispatch(True)  # the wait does not, if a callback has called us
+            metadata, failure = results[0]
+            error = failure and errors._exception(*failure)
         except BaseException:
             is_waiting = False
-            if results and isinstance(results[0], errors.KafkaError):
-                driver.reports.on_failed_records(sender, 1, results[0])
+            on_result()
             raise
-        if isinstance(results[0], errors.KafkaError):
-            raise results[0]
-        return results[0]
+        if error:
+            raise error
+        return metadata
 
     async def poll(self, timeout: float = 0) -> None:
         """Runs delivery callbacks and passes on log lines, for `timeout` seconds. Only an idle producer needs this.
@@ -286,11 +286,12 @@ class ProducerBackend(Backend):
         """
         driver = self.driver
         _arguments.instance("check", check, bool)
+        deadline = monotonic() + _arguments.seconds("timeout", timeout) + _GRACE
         left = await self._await_sends(timeout)
         if left == 0 and self.waiting:
             raise errors.KafkaTimeoutError("flush() timed out while records waited for metadata or buffer space")
         await driver.result(driver.start(c.producer_flush_async, self.handle, _arguments.millis("timeout", left)))
-        driver.run_callbacks()
+        driver.run_callbacks(deadline)
         if check:
             await self.raise_failures()
 

@@ -1,6 +1,7 @@
 """Receives what a mailbox dispatches."""
 import asyncio
 import logging
+import threading
 import types
 from collections.abc import Generator
 from typing import Any
@@ -53,15 +54,31 @@ class Reports:
         self.failures = Failures()
         self._quiet_until = 0.0
         self._check_at = 0.0
+        self.pending_lines: list[tuple[int, str, Exception | None]] = []
+        self._writers: set[int] = set()
+
+    def write_lines(self) -> None:
+        """Runs after a dispatch, because a thread that waits for the dispatch may hold a logging handler's lock."""
+        thread = threading.get_ident()
+        if thread in self._writers:  # a handler that sends can cause further lines without end
+            return
+        try:
+            self._writers.add(thread)
+            for _ in range(len(self.pending_lines)):
+                if self.pending_lines:  # another thread may write them too
+                    level, line, raised = self.pending_lines.pop(0)
+                    log.log(level, "%s", line, exc_info=raised)
+        finally:
+            self._writers.discard(thread)
 
     def on_log(self, level: int, line: str) -> None:
         if level == c.LOG_WARN:
             line += _advice.for_warning(line)
-        log.log(LEVELS[level], "%s", line)
+        self.pending_lines.append((LEVELS[level], line, None))
 
     def on_failed_records(self, sender: SenderId, count: int, error: errors.KafkaError) -> None:
         self.failures.add_records(sender, count, error)
-        self._log_failures()
+        self._add_failure_line()
 
     def on_failed_future(self, sender: SenderId, future: Any, error: errors.KafkaError) -> None:
         if future.done() or future.get_loop().is_closed():
@@ -87,14 +104,19 @@ class Reports:
             raise raised
         self.failures.add_callback_error(sender, raised)
         if self._may_log():
-            log.error("on_delivery raised an exception", exc_info=raised)
+            self.pending_lines.append((logging.ERROR, "on_delivery raised an exception", raised))
 
     def _log_failures(self) -> None:
+        self._add_failure_line()
+        self.write_lines()
+
+    def _add_failure_line(self) -> None:
         recent = self.failures.since_last_flush()
         failures = [failed for failed in recent if not isinstance(failed.error, errors.TransactionAbortedError)]
         if failures and self._may_log():
             count = sum(failed.count for failed in failures)
-            log.error("a record was not delivered (%d since the last flush): %s", count, failures[-1].error)
+            line = f"a record was not delivered ({count} since the last flush): {failures[-1].error}"
+            self.pending_lines.append((logging.ERROR, line, None))
 
     def _may_log(self) -> bool:
         if monotonic() < self._quiet_until:

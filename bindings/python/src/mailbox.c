@@ -18,7 +18,7 @@ enum { USER_IS_RECEIVER, USER_IS_OBSERVED, USER_IS_SENDER, USER_KINDS = 4 };
 
 /* Consecutive records share it if they can. Only threads with the GIL allocate, read and free it. */
 typedef struct {
-  PyObject* target; /* a callback or a future */
+  PyObject* target; /* a callback, a future, or the tuple of store_result() */
   PyObject* sender; /* a SenderId */
   size_t records;
 } Receiver;
@@ -65,6 +65,7 @@ struct Mailbox {
   PyObject ob_base;
   /* Guarded by the GIL. */
   PyObject* owner;
+  PyObject* pending_lines; /* the owner's list */
   klamm_producer_t* producer;
   PyObject* current_sender; /* that of the producer's Failures */
   int has_real_threads;
@@ -284,6 +285,23 @@ static bool run_receiver(Mailbox* self, const Message* report, PyObject* metadat
   return ok;
 }
 
+/* Takes over the reference to the metadata. The target is a list for the result, and a function to call afterwards.
+ * No Python code runs before the list has the result, so Ctrl-C cannot take it from a thread that waits for it. */
+static bool store_result(Mailbox* self, const Message* report, PyObject* metadata) {
+  PyObject* target = report->receiver->target;
+  const bool has_failed = report->failure.code != KLAMM_OK;
+  PyObject* result = Py_BuildValue("NN", metadata, has_failed ? failure_tuple(report->failure) : Py_NewRef(Py_None));
+  const bool ok = result != NULL && PyList_Append(PyTuple_GetItem(target, 0), result) == 0 &&
+                  discard(PyObject_CallNoArgs(PyTuple_GetItem(target, 1)));
+  Py_XDECREF(result);
+  if (has_failed && !ok)
+    keep_failure(&self->taken.failed, report);
+  else
+    free((char*)report->failure.message);
+  release_receiver(self, report->receiver);
+  return ok;
+}
+
 /* Removes the message before any Python code runs, because that code may dispatch too. */
 static bool dispatch_message(Mailbox* self) {
   const Message* stored = (Message*)(self->taken.bytes + self->taken.begin);
@@ -294,6 +312,8 @@ static bool dispatch_message(Mailbox* self) {
   if (message.kind == FAILED_RECORDS) content = PyLong_FromSsize_t(message.sender);
   if (content == NULL) return false;
   self->taken.begin += message.size;
+  if (message.kind == FOR_RECEIVER && PyTuple_CheckExact(message.receiver->target))
+    return store_result(self, &message, content);
   if (message.kind == FOR_RECEIVER) return run_receiver(self, &message, content);
   if (message.kind == FOR_OBSERVER) return run_observer(&message);
   if (message.kind == LOG_LINE)
@@ -350,8 +370,10 @@ static bool dispatch(Mailbox* self, unsigned long thread) {
     ok = dispatch_taken(self);
   }
   self->depth--;
-  if (ok && self->depth == 0) self->rounds++;
-  return ok;
+  if (!ok || self->depth > 0) return ok;
+  self->rounds++;
+  if (PyList_Size(self->pending_lines) == 0 || self->forks != forks) return true;
+  return discard(PyObject_CallMethod(self->owner, "write_lines", NULL));
 }
 
 bool mailbox_has_mail(Mailbox* self) { return atomic_load_explicit(&self->has_mail, memory_order_relaxed); }
@@ -438,12 +460,13 @@ int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sende
 }
 
 static PyObject* mailbox_new(PyTypeObject* type, PyObject* arguments, PyObject* Py_UNUSED(keywords)) {
-  PyObject* owner;
+  PyObject *owner, *pending_lines;
   int read_end, write_end;
-  if (!PyArg_ParseTuple(arguments, "Oii", &owner, &read_end, &write_end)) return NULL;
+  if (!PyArg_ParseTuple(arguments, "OO!ii", &owner, &PyList_Type, &pending_lines, &read_end, &write_end)) return NULL;
   Mailbox* self = (Mailbox*)PyType_GenericAlloc(type, 0);
   if (self == NULL) return NULL;
   self->owner = Py_NewRef(owner);
+  self->pending_lines = Py_NewRef(pending_lines);
   self->read_end = read_end;
   self->write_end = write_end;
   self->forks = forks;
@@ -459,6 +482,7 @@ static void mailbox_free(Mailbox* self) {
     pthread_mutex_destroy(&self->mutex);
   }
   Py_DECREF(self->owner);
+  Py_DECREF(self->pending_lines);
   Py_XDECREF(self->current_sender);
   Py_XDECREF(self->last_sender);
   Py_XDECREF(self->topic);

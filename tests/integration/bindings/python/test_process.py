@@ -1,7 +1,9 @@
 """Exit, Ctrl-C, fork, many threads and frozen clocks."""
 import concurrent.futures
+import contextlib
 import multiprocessing
 import os
+import select
 import signal
 import socket
 import subprocess
@@ -346,3 +348,65 @@ def test_the_log_variable_shows_each_request_and_reports_a_wrong_value(kafka, mo
     assert "sent Produce" in log and "left the cluster" not in log and "tea" not in log
     monkeypatch.setenv("KLAMM_LOG", "loud")
     assert script(kafka, program) == "KLAMM_LOG=loud is ignored: use debug, info, warn or error\n"
+
+
+@pytest.mark.parametrize("raised", [KeyboardInterrupt, ZeroDivisionError])
+@pytest.mark.parametrize("key", [b"key", None], ids=["stored", "failed"])
+def test_a_signal_during_a_report_does_not_take_it_from_another_thread(kafka, raised, key):
+    def send():
+        try:
+            results.append(producer.send_and_wait("keyed", b"", key=key).offset)
+        except klamm.KafkaError as error:
+            results.append(error.name)
+
+    def raise_at_first_call(frame, event, argument):
+        if event == "call":
+            raise raised
+
+    def dispatch_the_report(*_):  # only this thread can, while it is in a callback
+        thread.start()
+        select.select([driver.pipe.ends[0]], [], [], 60)
+        with pytest.raises(raised):
+            sys.setprofile(raise_at_first_call)
+            driver.mailbox.dispatch(True)
+
+    kafka.create_topic("keyed", configs={"cleanup.policy": "compact"})
+    results, thread = [], threading.Thread(target=send, daemon=True)
+    with contextlib.suppress(klamm.KafkaError), klamm.Producer(kafka.client_config()) as producer:
+        driver = producer._backend.driver
+        producer.send("keyed", b"", key=b"key", on_delivery=dispatch_the_report)
+        producer.flush(check=False)
+        thread.join(20)
+    assert results == [1 if key else "INVALID_RECORD"]
+
+
+def test_a_logging_handler_can_flush_while_another_thread_logs_a_failure(kafka):
+    text = """
+        import faulthandler, logging, threading
+        class Handler(logging.Handler):
+            def emit(self, record):
+                if record.name != 'klamm':
+                    threading.Thread(target=fail).start()
+                    is_logging.wait()
+                    producer.flush(check=False)
+        def fail():
+            producer.send('t', bytes(2_000_000))
+            producer.flush(check=False)
+        faulthandler.dump_traceback_later(20, exit=True)
+        producer, is_logging = klamm.Producer(config), threading.Event()
+        logging.getLogger('klamm').addFilter(lambda _: not is_logging.set())
+        logging.root.addHandler(Handler())
+        logging.warning('tea')
+    """
+    assert script(kafka, text) == ""
+
+
+def test_flush_times_out_while_another_thread_is_stuck_in_a_callback(kafka):
+    started, released = threading.Event(), threading.Event()
+    with klamm.Producer(kafka.client_config()) as producer, concurrent.futures.ThreadPoolExecutor() as pool:
+        producer.send("t", b"", on_delivery=lambda *_: started.set() or released.wait(20))
+        pool.submit(producer.flush)
+        assert started.wait(60)
+        with pytest.raises(TimeoutError):
+            producer.flush(0.1)
+        released.set()
