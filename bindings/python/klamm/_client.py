@@ -20,7 +20,7 @@ from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Sel
 from . import _advice, _arguments, _library, _native, errors
 from . import _c as c
 from ._clock import monotonic
-from ._driver import LEVELS, Driver, apply_log_variable, log, run
+from ._driver import LEVELS, Driver, apply_log_variable, is_in_hub, log, run
 from ._library import Handle
 from ._reports import Reports
 from ._types import Config, Metric, OAuthBearerToken, TokenCallback
@@ -141,7 +141,6 @@ class Backend(abc.ABC):
         except errors.ConfigError as error:
             _advice.add_to_error(error)
             raise
-        _open.add(self)
 
     def options(self) -> tuple[object, ...]:
         """Returns the arguments of klamm_KIND_new between the configuration and the output."""
@@ -157,6 +156,10 @@ class Backend(abc.ABC):
 
     def prepare_exit(self) -> None:
         """Is called when the process ends, before any client is closed."""
+
+    def begin_exit(self, timeout: float) -> None:
+        """Is called among the exit functions. A client that stays open is closed after the last of them."""
+        self.abandon(timeout, at_exit=True)
 
     @contextlib.contextmanager
     def closing_step(self) -> Iterator[None]:
@@ -254,6 +257,9 @@ class Backend(abc.ABC):
             return
         if self._tokens and self._tokens.is_caller():
             return  # closing would wait for this thread; the client keeps sending, and is closed at exit
+        if is_in_hub() and not at_exit:  # waiting here would stop all greenlets
+            sys.modules["gevent"].spawn(self.abandon, timeout)
+            return
         self.blocks = True
         self.driver.blocks = True
         run(self._close_and_log(timeout))
@@ -309,14 +315,33 @@ class Backend(abc.ABC):
         return config
 
 
-@atexit.register
-def _close_all() -> None:
-    """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
+def _in_exit_order() -> Iterator[tuple[Backend, float]]:
+    """Yields the producers first, because a consumer's last commit may cover the inputs of their records."""
     deadline = monotonic() + EXIT_TIMEOUT
     for backend in _open.copy():
         backend.prepare_exit()
     for backend in sorted(_open.copy(), key=lambda backend: backend.kind != "producer"):
-        backend.abandon(max(deadline - monotonic(), 1), at_exit=True)
+        yield backend, max(deadline - monotonic(), 1)
+
+
+def _close_all() -> None:
+    for backend, timeout in _in_exit_order():
+        backend.abandon(timeout, at_exit=True)
+
+
+class _ExitHook:
+    """Python frees its exit functions after it has called them all, and before it stops threads or clears modules."""
+
+    _was_called = False  # multiprocessing also frees them when a worker starts
+
+    def __call__(self) -> None:
+        self._was_called = True
+        for backend, timeout in _in_exit_order():
+            backend.begin_exit(timeout)
+
+    def __del__(self) -> None:
+        if self._was_called:
+            _close_all()
 
 
 def _on_worker_exit() -> None:
@@ -346,6 +371,7 @@ def _register_worker_exit() -> None:
         at_worker_exit(_on_worker_exit)
 
 
+atexit.register(_ExitHook())
 _register_worker_exit()
 os.register_at_fork(after_in_child=_register_worker_exit)
 
@@ -359,6 +385,7 @@ class Client(Generic[C]):
         return self._backend
 
     def _start(self, backend: C) -> None:
+        _open.add(backend)
         self._backend = backend
         backend.driver.mailbox.dispatch(False)  # warnings about the configuration
 

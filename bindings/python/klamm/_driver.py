@@ -15,6 +15,7 @@ import logging
 import math
 import os
 import select
+import sys
 import threading
 import time
 from collections.abc import Callable, Coroutine
@@ -56,6 +57,12 @@ def run(operation: Coroutine[Any, Any, T]) -> T:
     except StopIteration as end:
         return end.value  # type: ignore[no-any-return]
     raise errors.IllegalStateError("a blocking client cannot await; use klamm.aio")
+
+
+def is_in_hub() -> bool:
+    """Says whether this is gevent's hub. It runs signal handlers and finalizers, but the patched waits raise there."""
+    hub = sys.modules["gevent.hub"] if select.poll.__module__ == "gevent.select" else None
+    return hub is not None and isinstance(hub.getcurrent(), hub.Hub)
 
 
 class Pipe:
@@ -236,7 +243,7 @@ class Driver:
                 left = deadline - monotonic()
                 if condition() or left <= 0:
                     return
-                if descriptor is None and self._has_other_poller():
+                if descriptor is None and self._has_other_poller() and not is_in_hub():
                     thread.sleep(min(left, self._longest_sleep(thread)))
                     self._check_process()
                     continue
@@ -259,7 +266,7 @@ class Driver:
 
     def _poll(self, seconds: float, *descriptors: int | None) -> set[int]:
         """Waits for a result, a wakeup or one of the descriptors. Returns those that are readable."""
-        watched = select.poll()
+        watched = sys.modules["gevent.monkey"].get_original("select", "poll")() if is_in_hub() else select.poll()
         for descriptor in (self._results, self._wakeups.ends[0], *descriptors):
             if descriptor is not None:
                 watched.register(descriptor, select.POLLIN)

@@ -16,7 +16,7 @@ from . import _c as c
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._clock import monotonic
 from ._consumer import ConsumerGroupMetadata
-from ._driver import Call, Condition, log, run
+from ._driver import Call, Condition, is_in_hub, log, run
 from ._failures import Caller
 from ._native import RecordMetadata
 from ._serialization import AnySerializer, Encoder, WouldBlock
@@ -253,8 +253,9 @@ class ProducerBackend(Backend):
             if waiter := self.start_send(sender, (*record, (results, on_result))):
                 await self.wait_and_send(waiter)
             while not results:
-                await driver.until(lambda: results, 0.1 if self.mailbox.is_in_callback() else math.inf)
-                self.mailbox.dispatch(True)  # the wait does not, if a callback has called us
+                await driver.until(lambda: results, 0.1 if self.mailbox.is_in_callback() or is_in_hub() else math.inf)
+                if not results:  # the wait runs none during a callback; the hub raises if it would have to wait for one
+                    driver.run_callbacks()
             metadata, failure = results[0]
             error = failure and errors._exception(*failure)
         except BaseException:
@@ -294,6 +295,22 @@ class ProducerBackend(Backend):
         driver.run_callbacks(deadline)
         if check:
             await self.raise_failures()
+
+    def begin_exit(self, timeout: float) -> None:
+        """Flushes but stays open, because later exit functions may still send, as logging.shutdown() does."""
+        if not self.blocks or self.is_closing or self.is_inherited() or self.config.get("transactional.id"):
+            super().begin_exit(timeout)
+            return
+        try:
+            run(self.flush(timeout, check=False))
+        except BaseException as error:
+            super().begin_exit(0)
+            if not isinstance(error, Exception):
+                raise
+        try:
+            run(self.raise_failures())
+        except Exception as failure:
+            self._log_failure(failure)
 
     async def finish(self, timeout: float | None) -> None:
         driver = self.driver
@@ -345,6 +362,11 @@ class ProducerBackend(Backend):
         self._ending = None
         self._failed_send = None
         self._in_transaction = True
+
+    def begin_block(self) -> None:
+        if not self._in_transaction and not self._ending:
+            self._ending = "abort_transaction"  # for the next block, if Ctrl-C comes just after the library has begun
+        self.begin_transaction()
 
     async def send_offsets_to_transaction(self, offsets: Offsets, group: ConsumerGroupMetadata) -> None:
         """Adds a group's offsets to the transaction, like Java's sendOffsetsToTransaction().
@@ -442,7 +464,7 @@ class Transaction:
         try:
             producer.in_block = True
             await producer.end_last_transaction()
-            producer.begin_transaction()
+            producer.begin_block()
         except BaseException:
             producer.in_block = False
             raise

@@ -3,7 +3,6 @@ import concurrent.futures
 import contextlib
 import multiprocessing
 import os
-import select
 import signal
 import socket
 import subprocess
@@ -365,10 +364,10 @@ def test_a_signal_during_a_report_does_not_take_it_from_another_thread(kafka, ra
 
     def dispatch_the_report(*_):  # only this thread can, while it is in a callback
         thread.start()
-        select.select([driver.pipe.ends[0]], [], [], 60)
         with pytest.raises(raised):
             sys.setprofile(raise_at_first_call)
-            driver.mailbox.dispatch(True)
+            while True:
+                driver.mailbox.dispatch(True)
 
     kafka.create_topic("keyed", configs={"cleanup.policy": "compact"})
     results, thread = [], threading.Thread(target=send, daemon=True)
@@ -410,3 +409,62 @@ def test_flush_times_out_while_another_thread_is_stuck_in_a_callback(kafka):
         with pytest.raises(TimeoutError):
             producer.flush(0.1)
         released.set()
+
+
+@pytest.mark.parametrize("ending", ["producers.clear", "producers[0].close", "producers[0].flush"])
+def test_a_producer_delivers_from_the_hub_of_gevent(kafka, ending):
+    text = f"""
+        import gevent.event, gevent.monkey
+        gevent.monkey.patch_all(ssl=False)
+        producers, reported = [klamm.Producer(config)], gevent.event.Event()
+        producers[0].send('t', 'tea', on_delivery=lambda *_: reported.set())
+        if 'clear' not in '{ending}':
+            gevent.spawn(producers[0].poll, 1)  # the hub cannot leave the polling to it
+        gevent.get_hub().loop.run_callback({ending})
+        assert reported.wait(30)
+    """
+    kafka.create_topic("t")
+    kafka.fail_requests("Produce", "NOT_ENOUGH_REPLICAS")
+    assert "Traceback" not in script(kafka, text)
+    assert kafka.values("t") == [b"tea"]
+
+
+def test_exit_delivers_what_a_logging_handler_has_buffered(kafka):
+    text = """
+        import logging.handlers
+        producer, handler = klamm.Producer(config), logging.Handler()
+        handler.emit = lambda record: producer.send('t', record.msg)
+        logging.getLogger('audit').addHandler(logging.handlers.MemoryHandler(100, target=handler))
+        logging.getLogger('audit').warning('tea')
+    """
+    assert script(kafka, text) == ""
+    assert kafka.values("t") == [b"tea"]
+
+
+def test_a_consumer_whose_constructor_fails_is_not_kept_until_exit(kafka):
+    text = """
+        import contextlib
+        klamm._consumer.Reader = lambda *_: os.dup(-1)
+        with contextlib.suppress(OSError):
+            klamm.Consumer(config)
+        assert not klamm._client._open
+    """
+    assert "Traceback" not in script(kafka, text)
+
+
+@pytest.mark.parametrize("has_begun", [False, True])
+def test_a_transaction_block_works_after_ctrl_c_at_the_start_of_another(kafka, monkeypatch, has_begun):
+    def begin(handle):
+        monkeypatch.undo()
+        if has_begun:
+            klamm._c.producer_begin_transaction(handle)
+        raise KeyboardInterrupt
+
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        producer.init_transactions()
+        monkeypatch.setattr(klamm._c, "producer_begin_transaction", begin)
+        with pytest.raises(KeyboardInterrupt), producer.transaction():
+            pass
+        with producer.transaction():
+            producer.send("t", "tea")
+    assert kafka.values("t", at_least=1) == [b"tea"]
