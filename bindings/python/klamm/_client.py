@@ -157,10 +157,6 @@ class Backend(abc.ABC):
     def prepare_exit(self) -> None:
         """Is called when the process ends, before any client is closed."""
 
-    def begin_exit(self, timeout: float) -> None:
-        """Is called among the exit functions. A client that stays open is closed after the last of them."""
-        self.abandon(timeout, at_exit=True)
-
     @contextlib.contextmanager
     def closing_step(self) -> Iterator[None]:
         """Surrounds a call that may complete the close, and then waits for a running token callback."""
@@ -315,33 +311,14 @@ class Backend(abc.ABC):
         return config
 
 
-def _in_exit_order() -> Iterator[tuple[Backend, float]]:
-    """Yields the producers first, because a consumer's last commit may cover the inputs of their records."""
+@atexit.register
+def _close_all() -> None:
+    """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
     deadline = monotonic() + EXIT_TIMEOUT
     for backend in _open.copy():
         backend.prepare_exit()
     for backend in sorted(_open.copy(), key=lambda backend: backend.kind != "producer"):
-        yield backend, max(deadline - monotonic(), 1)
-
-
-def _close_all() -> None:
-    for backend, timeout in _in_exit_order():
-        backend.abandon(timeout, at_exit=True)
-
-
-class _ExitHook:
-    """Python frees its exit functions after it has called them all, and before it stops threads or clears modules."""
-
-    _was_called = False  # multiprocessing also frees them when a worker starts
-
-    def __call__(self) -> None:
-        self._was_called = True
-        for backend, timeout in _in_exit_order():
-            backend.begin_exit(timeout)
-
-    def __del__(self) -> None:
-        if self._was_called:
-            _close_all()
+        backend.abandon(max(deadline - monotonic(), 1), at_exit=True)
 
 
 def _on_worker_exit() -> None:
@@ -371,7 +348,6 @@ def _register_worker_exit() -> None:
         at_worker_exit(_on_worker_exit)
 
 
-atexit.register(_ExitHook())
 _register_worker_exit()
 os.register_at_fork(after_in_child=_register_worker_exit)
 

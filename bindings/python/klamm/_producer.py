@@ -296,22 +296,6 @@ class ProducerBackend(Backend):
         if check:
             await self.raise_failures()
 
-    def begin_exit(self, timeout: float) -> None:
-        """Flushes but stays open, because later exit functions may still send, as logging.shutdown() does."""
-        if not self.blocks or self.is_closing or self.is_inherited() or self.config.get("transactional.id"):
-            super().begin_exit(timeout)
-            return
-        try:
-            run(self.flush(timeout, check=False))
-        except BaseException as error:
-            super().begin_exit(0)
-            if not isinstance(error, Exception):
-                raise
-        try:
-            run(self.raise_failures())
-        except Exception as failure:
-            self._log_failure(failure)
-
     async def finish(self, timeout: float | None) -> None:
         driver = self.driver
         left = await self._await_sends(timeout)

@@ -194,12 +194,15 @@ class Reader:
                 await self._wait(deadline - monotonic())
             cursor.is_ready = bool(records) and not self._blocked
             return records
-        except asyncio.CancelledError:
-            if not self._may_end_poll():  # but the listener may be waiting for another cancelled task
-                await self._backend.driver.until(self._may_end_poll, EXIT_TIMEOUT)
-            raise
+        except asyncio.CancelledError as error:
+            if self._may_end_poll():
+                raise
+            cancellation = error
         finally:
             self._thread = None
+        # The next poll may start meanwhile. The wait has a limit, because the listener may need a cancelled task.
+        await self._backend.driver.until(self._may_end_poll, EXIT_TIMEOUT)
+        raise cancellation
 
     def _may_end_poll(self) -> bool:
         """As in Java, the code after a poll never runs during a listener. Both may write and commit one batch."""

@@ -230,6 +230,20 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending, short_g
     assert committed() == (4 if ending == "rebalance" else 3)
 
 
+async def test_a_new_poll_may_start_while_a_cancelled_one_waits_for_its_listener(member):
+    async def on_partitions_assigned(partitions):
+        started.set()
+        await asyncio.sleep(0.2)
+
+    started = asyncio.Event()
+    async with aio.Consumer(member) as consumer:
+        consumer.subscribe(["t"], on_partitions_assigned=on_partitions_assigned)
+        first = asyncio.create_task(consumer.poll())
+        await started.wait()
+        first.cancel()
+        assert (await asyncio.create_task(consumer.poll()))[0].offset == 0
+
+
 @pytest.mark.parametrize("ending", ["timeout", "exception", "cancellation"])
 async def test_a_poll_ends_only_after_its_listener(member, ending):
     def on_commit(offsets, error):

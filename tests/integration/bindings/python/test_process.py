@@ -429,12 +429,13 @@ def test_a_producer_delivers_from_the_hub_of_gevent(kafka, ending):
     assert kafka.values("t") == [b"tea"]
 
 
-def test_exit_delivers_what_a_logging_handler_has_buffered(kafka):
+def test_an_exit_function_can_flush_a_logging_handler(kafka):
     text = """
-        import logging.handlers
+        import atexit, logging.handlers
         producer, handler = klamm.Producer(config), logging.Handler()
         handler.emit = lambda record: producer.send('t', record.msg)
-        logging.getLogger('audit').addHandler(logging.handlers.MemoryHandler(100, target=handler))
+        logging.getLogger('audit').addHandler(buffer := logging.handlers.MemoryHandler(100, target=handler))
+        atexit.register(buffer.flush)
         logging.getLogger('audit').warning('tea')
     """
     assert script(kafka, text) == ""
