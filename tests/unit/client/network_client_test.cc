@@ -229,6 +229,40 @@ TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight
   EXPECT_EQ(ended_, (Ended{"idle ok", "a CLOSED"}));
 }
 
+TEST_F(NetworkClientTest, RequestsStayOnOneConnectionWhenMetadataBrieflyOmitsTheBroker) {
+  const std::vector<Node> nodes = {*client_->node(1), *client_->node(2)};
+  client_->retain(nodes);
+  for (const bool expectsResponse : {true, false}) {
+    const NodeId id = expectsResponse ? 1 : 2;
+    const CallOptions options{.timeout = Millis(30'000), .expectsResponse = expectsResponse};
+    sendWith(id, "a", options);
+    FakeConnection& connection = negotiate();
+    for (int i = 0; i < 2; ++i) client_->retain({{.id = 3, .host = "three", .port = 3}});
+    loop_.runPosted();
+    client_->learn(nodes);
+    client_->retain(nodes);
+    sendWith(id, "b", options);
+    EXPECT_EQ(connection.unread(), 2U) << id;
+  }
+}
+
+TEST_F(NetworkClientTest, AnOmittedCoordinatorKeepsItsConnectionUnlessItMoves) {
+  const Node coordinator = *client_->node(1);
+  client_->retain({coordinator, *client_->node(2)});
+  client_->send(1, Channel::Coordinator, MetadataRequest(), {}, [](Result<MetadataResponse>) {});
+  loop_.runPosted();
+  client_->retain({*client_->node(2)});
+  FakeConnection& connection = negotiate();
+  client_->learnCoordinator(coordinator);
+  loop_.runPosted();
+  EXPECT_EQ(client_->status(1, Channel::Coordinator).inFlight, 1U);
+  EXPECT_TRUE(client_->version(1, protocol::ApiKey::Metadata));
+  client_->retain({coordinator, *client_->node(2)});
+  client_->retain({*client_->node(2)});
+  client_->learn({{.id = 1, .host = "moved", .port = 1}});
+  EXPECT_TRUE(connection.isClosed());
+}
+
 TEST_F(NetworkClientTest, FailsQueuedRequestsForRemovedBroker) {
   client_->retain({*client_->node(1), *client_->node(2)});
   send(1, "refused");

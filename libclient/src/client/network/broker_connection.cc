@@ -120,6 +120,7 @@ void BrokerConnection::disconnect(Error reason) {
 
 void BrokerConnection::disconnectIfIdle(Error reason) {
   MutexLock lock(mutex_);
+  if (discardsResponses_) return;  // with acks=0, nothing shows that the broker has read the last request
   if (socket_ && inFlight_.size() == 0 && waiting_.empty()) socket_->close(std::move(reason));
 }
 

@@ -51,6 +51,26 @@ void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
                [](const auto& connection) { return connection != nullptr; });
 }
 
+/// Such a broker counts as unknown. Its entry remains while a connection is in use: if the broker returns, requests on
+/// a new connection could overtake those that are still on their way.
+bool hasLeft(const auto& broker) { return broker.isOmitted && broker.mustBeListed; }
+
+auto findKnown(auto& brokers, NodeId id) {
+  const auto at = brokers.find(id);
+  return at != brokers.end() && hasLeft(at->second) ? brokers.end() : at;
+}
+
+void readmit(auto& broker) {
+  if (!hasLeft(broker)) return;
+  broker.mustBeListed = false;
+  broker.isAddressSuspect = false;
+  broker.failures = {};
+  broker.unreached = {};
+}
+
+/// An open socket shares the ownership of its connection, and so does the timer of a waiting call.
+bool isInUse(const std::shared_ptr<BrokerConnection>& connection) { return connection.use_count() > 1; }
+
 void failOnLoop(net::Loop& loop, std::unique_ptr<Call> call, Error error) {
   const auto held = std::make_shared<std::pair<std::unique_ptr<Call>, Error>>(std::move(call), std::move(error));
   const auto failCall = [held] {
@@ -130,6 +150,7 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
     for (const Node& node : nodes) {
       if (!canBeBroker(node) && !isDirect(node.id)) continue;  // an invalid address must not replace a working one
       Broker& broker = brokers_[node.id];
+      readmit(broker);
       if (broker.address.host != node.host || broker.address.port != node.port) {
         append(outdated, broker.connections);  // another broker may have taken over the old address
         broker.asCoordinator.reset();
@@ -151,6 +172,7 @@ void SocketNetworkClient::learnCoordinator(const Node& node) {
     MutexLock lock(mutex_);
     if (const auto at = brokers_.find(node.id); at != brokers_.end()) {
       Broker& broker = at->second;
+      readmit(broker);
       if (endpointIn(node) == broker.asCoordinator.value_or(endpointIn(broker.address))) return;
       isListed = broker.mustBeListed && !broker.isOmitted;
       broker.asCoordinator = endpointIn(node);
@@ -167,6 +189,7 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
   std::vector<std::shared_ptr<BrokerConnection>> gone;
   {
     MutexLock lock(mutex_);
+    std::erase_if(retired_, [](const auto& connection) { return connection.expired(); });
     for (auto at = brokers_.begin(); at != brokers_.end();) {
       const NodeId id = at->first;
       Broker& broker = at->second;
@@ -179,13 +202,12 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
         ++at;
         continue;
       }
-      for (auto& connection : broker.connections) {
-        if (connection) gone.push_back(std::move(connection));
-      }
-      at = brokers_.erase(at);
+      broker.mustBeListed = true;
+      const bool keepsEntry = id >= 0 && std::ranges::any_of(broker.connections, isInUse);
+      append(gone, broker.connections);
+      if (!keepsEntry) retired_.insert(retired_.end(), broker.connections.begin(), broker.connections.end());
+      at = keepsEntry ? std::next(at) : brokers_.erase(at);
     }
-    std::erase_if(retired_, [](const auto& connection) { return connection.expired(); });
-    retired_.insert(retired_.end(), gone.begin(), gone.end());
   }
   // A connection with pending calls stays alive until the broker closes it or a request expires.
   for (const auto& connection : gone)
@@ -222,13 +244,13 @@ void SocketNetworkClient::rebootstrap() {
 
 std::optional<Node> SocketNetworkClient::node(NodeId id) const {
   MutexLock lock(mutex_);
-  const auto at = brokers_.find(id);
+  const auto at = findKnown(brokers_, id);
   return at == brokers_.end() ? std::nullopt : std::optional(at->second.address);
 }
 
 std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id, Channel channel) const {
   MutexLock lock(mutex_);
-  const auto at = brokers_.find(id);
+  const auto at = findKnown(brokers_, id);
   if (at == brokers_.end() || !isReachable(at->second.address)) return std::nullopt;
   if (channel == Channel::Coordinator && at->second.asCoordinator) return at->second.asCoordinator;
   return endpointIn(at->second.address);
@@ -325,7 +347,7 @@ void SocketNetworkClient::onTimeout(NodeId node) {
     if (at == brokers_.end()) return;
     // A node with a hung disk still completes handshakes. After one, the timeout therefore counts as a refusal.
     at->second.failures = {.timedOutAt = now, .refusedAt = now};
-    if (brokers_.size() == 1) return;
+    if (std::ranges::count_if(brokers_, [](const auto& entry) { return !hasLeft(entry.second); }) == 1) return;
   }
   if (const auto general = existing(node, Channel::General))
     general->releaseAnyNodeCalls(Error(ErrorCode::NetworkException, "another request to the broker timed out"));
@@ -354,7 +376,7 @@ std::optional<Result<std::int16_t>> SocketNetworkClient::version(NodeId node, pr
   std::shared_ptr<const NodeVersions> versions;
   {
     MutexLock lock(mutex_);
-    if (const auto at = brokers_.find(node); at != brokers_.end()) versions = at->second.versions;
+    if (const auto at = findKnown(brokers_, node); at != brokers_.end()) versions = at->second.versions;
   }
   if (!versions) return std::nullopt;
   return versions->choose(key);
@@ -365,7 +387,7 @@ std::optional<Result<std::int16_t>> SocketNetworkClient::version(NodeId node, pr
 /// Returns null if the client is closed or the node is not known.
 std::shared_ptr<BrokerConnection> SocketNetworkClient::connectionTo(NodeId node, Channel channel) {
   MutexLock lock(mutex_);
-  const auto at = brokers_.find(node);
+  const auto at = findKnown(brokers_, node);
   if (closed_ || at == brokers_.end()) return nullptr;
   auto& connection = at->second.connections[static_cast<std::size_t>(channel)];
   if (!connection) connection = std::make_shared<BrokerConnection>(*this, node, channel);
@@ -390,7 +412,7 @@ Error SocketNetworkClient::closedWith() const {
 
 std::shared_ptr<BrokerConnection> SocketNetworkClient::existing(NodeId node, Channel channel) const {
   MutexLock lock(mutex_);
-  const auto at = brokers_.find(node);
+  const auto at = findKnown(brokers_, node);
   return at == brokers_.end() ? nullptr : at->second.connections[static_cast<std::size_t>(channel)];
 }
 
@@ -444,7 +466,7 @@ ConnectionStatus SocketNetworkClient::status(NodeId node, Channel channel) const
     ConnectionStatus any;
     any.lastFailure = lastFailure_;
     for (const auto& [id, broker] : brokers_) {
-      if (!any.unreachedBroker) any.unreachedBroker = broker.unreached;
+      if (!any.unreachedBroker && !hasLeft(broker)) any.unreachedBroker = broker.unreached;
     }
     return any;
   }
