@@ -26,7 +26,7 @@ klamm_layer(klamm_controller ${src}/controller DEPENDS klamm_raft klamm_image kl
 klamm_layer(klamm_replica ${src}/replica DEPENDS klamm_config klamm_log klamm_image klamm_client klamm_work)
 klamm_layer(klamm_coordinator ${src}/coordinator DEPENDS klamm_config klamm_log klamm_image klamm_replica PRIVATE klamm_dep::re2)
 klamm_layer(klamm_authentication ${src}/authentication INCLUDES ${src} DEPENDS klamm_security klamm_protocol klamm_config klamm_work
-            PRIVATE klamm_dep::json klamm_dep::re2 klamm_dep::openssl)
+            PRIVATE klamm_dep::re2 klamm_dep::openssl)
 klamm_use_features(klamm_authentication CJOSE)
 klamm_optimize_less(klamm_authentication)
 klamm_layer(klamm_server ${src}/server INCLUDES ${src} DEPENDS klamm_authentication klamm_net klamm_protocol klamm_config klamm_image klamm_controller)

@@ -1,5 +1,7 @@
 #include "authentication/key_set.h"
 
+#include <fmt/format.h>
+
 #ifdef KLAMM_HAS_CJOSE
 #include <cjose/jws.h>
 #endif
@@ -84,18 +86,19 @@ std::size_t ecdsaSignatureBytes(std::string_view curve) {
   return 132;
 }
 
-/// Returns only the public numbers of a key that may sign tokens, or null.
-security::Json publicPartOf(const security::Json& key) {
+/// Returns only the public numbers of a key that may sign tokens, as JSON, or an empty string.
+std::string publicPartOf(const security::Json& key) {
   constexpr std::size_t kMinModulusBytes = 256;
   const auto text = [&](std::string_view name) { return security::textOf(key, name); };
   const auto bytes = [&](std::string_view name) { return fromBase64Url(text(name)).value_or("").size(); };
+  const auto quoted = [&](std::string_view name) { return jsonString(text(name)); };
   const security::Json& operations = security::memberOf(key, "key_ops");
   if (!text("use").empty() && text("use") != "sig") return {};
-  if (!operations.is_null() && !security::isOrContains(operations, "verify")) return {};
+  if (operations.type != security::Json::Type::Null && !security::isOrContains(operations, "verify")) return {};
   if (text("kty") == "RSA" && bytes("n") >= kMinModulusBytes && bytes("e") > 0)
-    return {{"kty", "RSA"}, {"n", text("n")}, {"e", text("e")}};
+    return fmt::format(R"({{"kty":"RSA","n":{},"e":{}}})", quoted("n"), quoted("e"));
   if (text("kty") == "EC" && bytes("x") > 0 && bytes("y") > 0)
-    return {{"kty", "EC"}, {"crv", text("crv")}, {"x", text("x")}, {"y", text("y")}};
+    return fmt::format(R"({{"kty":"EC","crv":{},"x":{},"y":{}}})", quoted("crv"), quoted("x"), quoted("y"));
   return {};
 }
 
@@ -105,15 +108,15 @@ Result<std::shared_ptr<const KeySet>> KeySet::parse(std::string_view json) {
   if (!loadedCjose()) return fail(loadedCjose().error());
   const security::Json document = security::parseObject(json);
   const security::Json& keys = security::memberOf(document, "keys");
-  if (!keys.is_array())
+  if (keys.type != security::Json::Type::Array)
     return fail(ErrorCode::InvalidConfig, R"(it is not a JWKS, which is JSON with an array "keys")");
   auto set = std::make_shared<KeySet>();
-  for (const security::Json& key : keys) {
-    const security::Json numbers = publicPartOf(key);
-    std::shared_ptr<void> imported = numbers.is_null() ? nullptr : loadedCjose()->keyOf(numbers.dump());
+  for (const security::Json& key : keys.items) {
+    const std::string numbers = publicPartOf(key);
+    std::shared_ptr<void> imported = numbers.empty() ? nullptr : loadedCjose()->keyOf(numbers);
     if (!imported) continue;
     set->keys_.push_back({.id = security::textOf(key, "kid"),
-                          .family = numbers.value("crv", "RSA"),
+                          .family = security::textOf(key, "kty") == "EC" ? security::textOf(key, "crv") : "RSA",
                           .algorithm = security::textOf(key, "alg"),
                           .imported = std::move(imported)});
   }

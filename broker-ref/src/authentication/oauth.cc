@@ -47,7 +47,8 @@ struct ClaimRules {
   [[nodiscard]] Result<Identity> identityAt(std::int64_t now, const Jwt& jwt, std::string_view start) const {
     KLAMM_TRY_ASSIGN(Identity identity, jwt.identity(subject));
     if (now - skewMillis >= *identity.expiresAt) return refuseToken("has expired");
-    if (!security::memberOf(jwt.claims, start).is_null() && jwt.time(start).value_or(INT64_MAX) > now + skewMillis)
+    if (security::memberOf(jwt.claims, start).type != security::Json::Type::Null &&
+        jwt.time(start).value_or(INT64_MAX) > now + skewMillis)
       return refuseToken(fmt::format("is not valid yet, according to its {} claim", start));
     if (std::max(jwt.time("iat"), jwt.time(start)) > identity.expiresAt) return refuseToken("expires before it starts");
     return identity;
@@ -124,7 +125,7 @@ class SignedValidator final : public security::TokenValidator {
       case KeySet::Verdict::WrongSignature:
         break;
     }
-    if (!jwt.header.contains("kid")) keys_->onUnknownKey();
+    if (jwt.header.find("kid") == nullptr) keys_->onUnknownKey();
     return refuseToken("has a wrong signature");
   }
 

@@ -106,7 +106,7 @@ void useAsKeys(std::string_view text) {
     return;
   }
   for (const auto& [algorithm, size] : {std::pair{"RS256", 256U}, {"PS256", 256U}, {"ES256", 64U}, {"ES512", 132U}}) {
-    const std::string part = security::signedPartOf({{"alg", algorithm}}, security::Json::object());
+    const std::string part = toBase64Url(R"({"alg":)" + jsonString(algorithm) + '}') + '.' + toBase64Url("{}");
     const auto token = security::SignedJwt::parse(part + '.' + toBase64Url(std::string(size, '\1')));
     demand((*keys)->verify(token.value()) != KeySet::Verdict::Valid, "a forged signature is accepted");
   }

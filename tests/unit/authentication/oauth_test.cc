@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <nlohmann/json.hpp>
 
 #include "base/encoding.h"
 #include "net/tls/openssl.h"
@@ -21,7 +22,7 @@
 namespace klamm::broker::authentication {
 namespace {
 
-using security::Json;
+using Json = nlohmann::json;
 using testing::HasSubstr;
 
 constexpr std::string_view kNotStrict = "has JSON with a repeated member, stray bytes or too many levels";

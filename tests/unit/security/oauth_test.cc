@@ -69,9 +69,11 @@ TEST_F(OAuthClient, UnsecuredTokenHasTheClaimsOfTheOptions) {
   ASSERT_TRUE(jwt);
   EXPECT_EQ(jwt->time("exp"), expiresAt);
   EXPECT_EQ(jwt->time("iat"), expiresAt - 7000);
-  jwt->claims.erase("exp");
-  jwt->claims.erase("iat");
-  EXPECT_EQ(jwt->header.dump() + jwt->claims.dump(), R"({"alg":"none"}{"n":2.0,"scope":["a","b"],"sub":"ann"})");
+  std::erase_if(jwt->claims.items, [](const Json& claim) { return claim.key == "exp" || claim.key == "iat"; });
+  std::string text;
+  jwt->header.print(text);
+  jwt->claims.print(text);
+  EXPECT_EQ(text, R"({"alg":"none"}{"n":2.0,"scope":["a","b"],"sub":"ann"})");
 }
 
 TEST_F(OAuthClient, SecretIsEncodedOnlyOnRequestAndKeysBeatOptions) {

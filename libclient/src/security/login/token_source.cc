@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/float_text.h"
 #include "base/text.h"
 #include "security/aws/msk.h"
 #include "security/oauth/bearer.h"
@@ -71,9 +72,9 @@ class UnsecuredTokens final : public CredentialSource {
     const std::int64_t now = systemClock().wallMillis();
     const std::int64_t expiresAt = now + lifetimeSeconds_ * 1000;
     Json claims = claims_;
-    claims["iat"] = static_cast<double>(now) / 1000;
-    claims["exp"] = static_cast<double>(expiresAt) / 1000;
-    return bearerCredential(signedPartOf({{"alg", "none"}}, claims) + '.', expiresAt, extensions_);
+    setMember(claims, "iat", numberValue(fmt::format("{:.3f}", static_cast<double>(now) / 1000)));
+    setMember(claims, "exp", numberValue(fmt::format("{:.3f}", static_cast<double>(expiresAt) / 1000)));
+    return bearerCredential(signedPartOf(parseObject(R"({"alg":"none"})"), claims) + '.', expiresAt, extensions_);
   }
 
  private:
@@ -84,10 +85,10 @@ class UnsecuredTokens final : public CredentialSource {
 
 /// The first character of `text` separates the elements: ",a,b".
 Json listClaim(std::string_view text) {
-  Json list = Json::array();
+  Json list{.type = Json::Type::Array};
   for (std::size_t at = 0; text.size() > 1 && at != std::string_view::npos;) {
     const std::size_t next = text.find(text[0], at + 1);
-    list.push_back(text.substr(at + 1, next - at - 1));
+    list.items.push_back(stringValue(text.substr(at + 1, next - at - 1)));
     at = next;
   }
   return list;
@@ -97,15 +98,18 @@ Result<std::shared_ptr<const CredentialSource>> unsecuredTokens(const JaasConfig
   const auto refuse = [](std::string_view reason) {
     return fail(ErrorCode::InvalidClientConfig, fmt::format("sasl.jaas.config: {}", reason));
   };
-  Json claims = Json::object();
-  for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginStringClaim_")) claims[name] = value;
-  for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginListClaim_")) claims[name] = listClaim(value);
+  Json claims{.type = Json::Type::Object};
+  for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginStringClaim_"))
+    setMember(claims, name, stringValue(value));
+  for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginListClaim_"))
+    setMember(claims, name, listClaim(value));
   for (const auto& [name, value] : optionsAfter(jaas, "unsecuredLoginNumberClaim_")) {
     const auto number = parseDecimal<double>(value);
     if (!number) return refuse(fmt::format("unsecuredLoginNumberClaim_{} must be a number", name));
-    claims[name] = *number;
+    setMember(claims, name, numberValue(floatText(*number)));
   }
-  if (claims.contains("iat") || claims.contains("exp")) return refuse("the claims iat and exp cannot be set");
+  if (claims.find("iat") != nullptr || claims.find("exp") != nullptr)
+    return refuse("the claims iat and exp cannot be set");
   const LookUp option = [&](std::string_view name) { return jaas.option(name); };
   const std::string subject = settingOf(option, "unsecuredLoginPrincipalClaimName", "sub");
   if (trimmed(textOf(claims, subject)).empty()) {

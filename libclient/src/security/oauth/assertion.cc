@@ -77,11 +77,13 @@ Status applyTemplate(const std::string& path, Json& header, Json& claims, ErrorC
   const Json parts = parseObject(text);
   const Json& moreHeader = memberOf(parts, "header");
   const Json& moreClaims = memberOf(parts, "payload");
-  const auto isValid = [](const Json& part) { return part.is_null() || part.is_object(); };
-  if (parts.is_null() || !isValid(moreHeader) || !isValid(moreClaims))
+  const auto isValid = [](const Json& part) {
+    return part.type == Json::Type::Null || part.type == Json::Type::Object;
+  };
+  if (parts.type == Json::Type::Null || !isValid(moreHeader) || !isValid(moreClaims))
     return fail(code, fmt::format(R"({} must be JSON of the form {{"header": {{...}}, "payload": {{...}}}})", path));
-  if (moreHeader.is_object()) header.update(moreHeader);
-  if (moreClaims.is_object()) claims.update(moreClaims);
+  for (const Json& member : moreHeader.items) setMember(header, member.key, member);
+  for (const Json& member : moreClaims.items) setMember(claims, member.key, member);
   return {};
 }
 
@@ -110,18 +112,18 @@ Result<std::string> makeAssertion(const AssertionSettings& settings, std::int64_
     return std::string(trimmed(text));
   }
   KLAMM_TRY_ASSIGN(const net::KeyOwner key, signingKey(settings, code));
-  Json header = Json::object();
-  Json claims = Json::object();
-  if (!settings.audience.empty()) claims["aud"] = settings.audience;
-  if (!settings.issuer.empty()) claims["iss"] = settings.issuer;
-  if (!settings.subject.empty()) claims["sub"] = settings.subject;
+  Json header{.type = Json::Type::Object};
+  Json claims{.type = Json::Type::Object};
+  if (!settings.audience.empty()) setMember(claims, "aud", stringValue(settings.audience));
+  if (!settings.issuer.empty()) setMember(claims, "iss", stringValue(settings.issuer));
+  if (!settings.subject.empty()) setMember(claims, "sub", stringValue(settings.subject));
   if (!settings.templateFile.empty()) KLAMM_TRY(applyTemplate(settings.templateFile, header, claims, code));
-  header["alg"] = settings.algorithm;
-  header["typ"] = "JWT";
-  claims["iat"] = now / 1000;
-  claims["exp"] = now / 1000 + settings.lifetimeSeconds;
-  claims["nbf"] = now / 1000 - settings.backdatedSeconds;
-  if (settings.hasId) claims["jti"] = toBase64Url(randomBytes(16));
+  setMember(header, "alg", stringValue(settings.algorithm));
+  setMember(header, "typ", stringValue("JWT"));
+  setMember(claims, "iat", numberValue(std::to_string(now / 1000)));
+  setMember(claims, "exp", numberValue(std::to_string(now / 1000 + settings.lifetimeSeconds)));
+  setMember(claims, "nbf", numberValue(std::to_string(now / 1000 - settings.backdatedSeconds)));
+  if (settings.hasId) setMember(claims, "jti", stringValue(toBase64Url(randomBytes(16))));
   const std::string signedPart = signedPartOf(header, claims);
   const auto signature = signatureOf(signedPart, key.get());
   if (!signature) return fail(code, fmt::format("cannot sign with the key in {}", settings.keyFile));

@@ -5,17 +5,17 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "json/json.h"
 #include "security/sasl.h"
 
 namespace klamm::security {
 
-/// Never copy, compare or print a peer's JSON: those operations recurse, and its depth has no limit.
-using Json = nlohmann::json;
+/// nlohmann::json would not do: its destructor allocates, and so aborts the process when memory is short.
+using Json = JsonTree;
 
 /// Returns null unless `text` is a JSON object.
 [[nodiscard]] Json parseObject(std::string_view text);
@@ -25,6 +25,11 @@ using Json = nlohmann::json;
 [[nodiscard]] std::string textOf(const Json& object, std::string_view name);
 /// Returns true if `value` is the string `wanted`, or an array that contains it.
 [[nodiscard]] bool isOrContains(const Json& value, std::string_view wanted);
+/// Adds a member to an object, or replaces it.
+void setMember(Json& object, std::string_view name, Json value);
+[[nodiscard]] Json stringValue(std::string_view text);
+/// Returns a number that prints as `digits`.
+[[nodiscard]] Json numberValue(std::string_view digits);
 
 /// Its errors have the code SaslAuthenticationFailed, complete the sentence "the token ...", and never quote the token.
 struct Jwt {

@@ -148,9 +148,8 @@ Result<IssuedToken> requestToken(const HttpRequest& request, std::string_view se
                 fmt::format("{} responded with status {}{}", endpoint, response.status, refusalIn(body, secret)));
   }
   std::optional<std::chrono::seconds> lifetime;
-  if (const Json& seconds = memberOf(body, "expires_in"); seconds.is_number_unsigned())
-    lifetime.emplace(std::min<std::uint64_t>(seconds.get<std::uint64_t>(), INT32_MAX));
-  if (const auto seconds = parseDecimal<std::uint32_t>(textOf(body, "expires_in"))) lifetime.emplace(*seconds);
+  if (const auto seconds = parseDecimal<std::uint64_t>(memberOf(body, "expires_in").text))  // a number or a string
+    lifetime.emplace(std::min<std::uint64_t>(*seconds, INT32_MAX));
   for (const char* name : {"access_token", "id_token"}) {
     if (std::string token = textOf(body, name); !token.empty()) return IssuedToken{std::move(token), lifetime};
   }
