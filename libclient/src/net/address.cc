@@ -87,6 +87,7 @@ Result<std::vector<SocketAddress>> systemLookUp(const std::string& host, std::ui
 }
 
 std::string canonicalName(const SocketAddress& address) {
+  const ForkGuard noFork;
   const Endpoint numeric = address.toEndpoint();
   char name[NI_MAXHOST] = "";
   std::vector<SocketAddress> found;

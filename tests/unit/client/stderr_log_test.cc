@@ -1,6 +1,10 @@
 #include "client/logging/stderr_log.h"
 
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <thread>
 
 namespace klamm::client {
 namespace {
@@ -16,6 +20,30 @@ TEST(RepeatFilter, PrintsALineOnceAMinuteAndCountsTheRest) {
   EXPECT_EQ(filter.pass("a", now + 59s), "");
   EXPECT_EQ(filter.pass("a", now + 1min), "a (repeated 2 more times)");
   EXPECT_EQ(filter.pass("a", now + 3min), "a");
+}
+
+TEST(StderrLog, AChildCanLogIfItWasForkedDuringABlockedWrite) {
+  int ends[2];
+  ASSERT_EQ(::pipe(ends), 0);
+  const int original = ::dup(STDERR_FILENO);
+  ::dup2(ends[1], STDERR_FILENO);
+  std::thread writer([] { writeToStderr(LogLevel::Warn, std::string(2'000'000, 'x')); });
+  char first = 0;
+  EXPECT_EQ(::read(ends[0], &first, 1), 1);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(10);
+    ::dup2(original, STDERR_FILENO);
+    writeToStderr(LogLevel::Warn, "from the child");
+    ::_exit(0);
+  }
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  for (char rest[4096]; first != '\n';) first = rest[::read(ends[0], rest, sizeof(rest)) - 1];
+  writer.join();
+  ::dup2(original, STDERR_FILENO);
+  for (const int descriptor : {ends[0], ends[1], original}) ::close(descriptor);
+  EXPECT_EQ(status, 0);
 }
 
 TEST(LogVariable, NamesALevelInAnyCase) {

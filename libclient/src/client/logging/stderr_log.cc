@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/fork_guard.h"
 #include "base/mutex.h"
 #include "base/never_destroyed.h"
 #include "base/peer_text.h"
@@ -35,19 +36,19 @@ void writeWhole(const std::string& text) {
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, text.data(), text.size());
 }
 
-/// Threading: any thread.
-class StderrSink {
- public:
-  void write(LogLevel level, std::string_view line) {
-    const MutexLock lock(mutex_);
-    const std::string text = level >= LogLevel::Warn ? filter_.pass(line, systemClock().now()) : std::string(line);
-    if (!text.empty()) writeWhole("klamm: " + prefixOf(level) + text + "\n");
-  }
-
- private:
-  Mutex mutex_;
-  RepeatFilter filter_ KLAMM_GUARDED_BY(mutex_);
+struct SharedFilter {
+  Mutex mutex;
+  RepeatFilter filter KLAMM_GUARDED_BY(mutex);
 };
+
+/// A forked child needs this lock too, so nothing that may block runs under it.
+std::string unlessRepeated(std::string_view line) {
+  const ForkGuard noFork;
+  static NeverDestroyed<SharedFilter> instance;
+  SharedFilter& shared = *instance;
+  const MutexLock lock(shared.mutex);
+  return shared.filter.pass(line, systemClock().now());
+}
 
 }  // namespace
 
@@ -86,8 +87,8 @@ std::optional<LogLevel> requestedLogLevel() {
 }
 
 void writeToStderr(LogLevel level, std::string_view line) {
-  static NeverDestroyed<StderrSink> sink;
-  (*sink).write(level, line);
+  const std::string text = level >= LogLevel::Warn ? unlessRepeated(line) : std::string(line);
+  if (!text.empty()) writeWhole("klamm: " + prefixOf(level) + text + "\n");
 }
 
 Log stderrLog() {

@@ -220,6 +220,7 @@ Error TlsEngine::endOfStream() const {
 }
 
 std::string TlsEngine::peerSubject() const {
+  const ForkGuard noFork;
   const CertificateOwner certificate(SSL_get1_peer_certificate(session_->ssl.get()));
   if (!certificate) return {};
   std::string subject = subjectOf(X509_get_subject_name(certificate.get()));
@@ -227,6 +228,7 @@ std::string TlsEngine::peerSubject() const {
 }
 
 std::optional<std::int64_t> TlsEngine::peerExpiry() const {
+  const ForkGuard noFork;
   const CertificateOwner certificate(SSL_get1_peer_certificate(session_->ssl.get()));
   std::tm time = {};
   if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &time) != 1) return std::nullopt;

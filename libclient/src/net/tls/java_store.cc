@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <openssl/pem.h>
 
+#include "base/fork_guard.h"
 #include "net/tls/openssl.h"
 #include "net/tls/store_formats.h"
 
@@ -33,6 +34,7 @@ bool isJavaStore(std::string_view bytes) noexcept {
 }
 
 Result<StoreContents> readJavaStore(std::string_view bytes, const StoreAccess& access) {
+  const ForkGuard noFork;
   Result<StoreContents> contents = readAnyFormat(bytes, access);
   ERR_clear_error();
   if (!contents) return contents;

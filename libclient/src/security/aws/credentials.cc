@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/fork_guard.h"
 #include "base/peer_text.h"
 #include "base/platform/system.h"
 #include "base/read_file.h"
@@ -309,6 +310,7 @@ AwsValues awsEnvironment() {
   passwd entry{};
   passwd* found = nullptr;
   char strings[4096];
+  const ForkGuard noFork;
   if (!values.contains("HOME") && ::getpwuid_r(::geteuid(), &entry, strings, sizeof(strings), &found) == 0 && found)
     values.emplace("HOME", entry.pw_dir);
   return values;
