@@ -224,11 +224,15 @@ class Transfer {
 
 }  // namespace
 
-Status loadCurl() { return loadedCurl() ? Status() : fail(loadedCurl().error()); }
+Status loadCurl() {
+  const ForkGuard noFork;
+  KLAMM_TRY(SharedLibrary::load(platform::kCurl, "HTTP"));  // loadedCurl() would remember a transient failure
+  return loadedCurl() ? Status() : fail(loadedCurl().error());
+}
 
 static Result<HttpResponse> sendWithCurl(const HttpRequest& request, const std::atomic<bool>& cancelled) {
   const ForkGuard noFork;
-  KLAMM_TRY(loadCurl());
+  if (!loadedCurl()) return fail(loadedCurl().error());
   const WithoutSigpipe withoutSigpipe;
   return Transfer(*loadedCurl(), request).run(cancelled);
 }

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <exception>
 #include <new>
+#include <optional>
 #include <system_error>
 #include <utility>
 
+#include "base/fork_guard.h"
 #include "base/process.h"
 
 namespace klamm::security {
@@ -38,7 +40,9 @@ void BlockingCalls::run(Blocking blocking, Work work, Done done) {
   }
   RunningCall& running = running_.emplace_back(RunningCall{shared, done});
   try {
-    running.thread = startThread([this, &loop = loop_, shared, work = std::move(work)]() mutable {
+    running.thread = startThread([this, &loop = loop_, blocking, shared, work = std::move(work)]() mutable {
+      std::optional<ForkGuard> noFork;  // exit() must also wait while the work's Kerberos objects are destroyed
+      if (blocking == Blocking::Abandoned) noFork.emplace();
       shared->result = runSafely(std::exchange(work, {}), shared->cancelled);
       const MutexLock lock(shared->mutex);
       if (shared->cancelled) return;

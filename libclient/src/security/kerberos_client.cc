@@ -45,6 +45,7 @@ class GssapiClient final : public SaslClient {
   Result<std::optional<std::string>> respond(std::string_view challenge) override {
     ++challenges_;
     if (challenges_ > 2) return std::optional<std::string>();
+    const ForkGuard noFork;
     Result<std::string> message = challenges_ == 1 ? checkProof(challenge) : chooseLayer(challenge);
     if (message) return std::optional(*std::move(message));
     return fail(ErrorCode::SaslAuthenticationFailed,
@@ -95,16 +96,13 @@ struct TicketTimes {
           millis(times.renew_till)};
 }
 
-/// A ticket cache with a ticket-granting ticket. The library adds the service tickets to it.
+/// A ticket cache in memory, with a ticket-granting ticket. The library adds the service tickets to it.
 class TicketCache final : public Credential {
  public:
   TicketCache(Context context, std::string service) : context_(std::move(context)), service_(std::move(service)) {}
   ~TicketCache() override {
-    if (cache_ == nullptr) return;
-    if (isPrivate_)
-      library().krb5_cc_destroy(context_.get(), cache_);
-    else
-      library().krb5_cc_close(context_.get(), cache_);
+    const ForkGuard noFork;
+    if (cache_ != nullptr) library().krb5_cc_destroy(context_.get(), cache_);
   }
   TicketCache(const TicketCache&) = delete;
   TicketCache& operator=(const TicketCache&) = delete;
@@ -123,34 +121,37 @@ class TicketCache final : public Credential {
     KLAMM_TRY(context_.check(
         k.krb5_get_init_creds_keytab(context_.get(), &ticket, principal.get(), keytab, 0, nullptr, nullptr)));
     KLAMM_TRY_ASSIGN(cache_, cacheInMemory(ticket));
-    isPrivate_ = true;
     end_ = timesOf(ticket).end;
     return {};
   }
 
-  /// Opens the cache that kinit has filled. Later logins see what kinit puts there in the meantime.
+  /// Copies the cache that kinit has filled. As in Java, changes to that cache count only from the next refresh.
   [[nodiscard]] Status open(const LoginOptions& options) {
     const Library& k = library();
+    krb5_ccache source = nullptr;
     KLAMM_TRY(context_.check(options.ticketCache->empty()
-                                 ? k.krb5_cc_default(context_.get(), &cache_)
-                                 : k.krb5_cc_resolve(context_.get(), options.ticketCache->c_str(), &cache_)));
+                                 ? k.krb5_cc_default(context_.get(), &source)
+                                 : k.krb5_cc_resolve(context_.get(), options.ticketCache->c_str(), &source)));
+    const auto sourceOwner = context_.own(source, k.krb5_cc_close);
     krb5_principal owner = nullptr;
-    KLAMM_TRY(context_.check(k.krb5_cc_get_principal(context_.get(), cache_, &owner)));
+    KLAMM_TRY(context_.check(k.krb5_cc_get_principal(context_.get(), source, &owner)));
     const Principal ownerOwner(owner, {context_.get()});
     if (!options.principal.empty()) {
       KLAMM_TRY_ASSIGN(const auto wanted, parse(options.principal));
       if (k.krb5_principal_compare(context_.get(), owner, wanted.get()) == 0)
         return fail(ErrorCode::SaslAuthenticationFailed, "it belongs to another principal than " + options.principal);
     }
+    KLAMM_TRY(context_.check(k.krb5_cc_new_unique(context_.get(), "MEMORY", nullptr, &cache_)));
+    KLAMM_TRY(context_.check(k.krb5_cc_initialize(context_.get(), cache_, owner)));
+    KLAMM_TRY(context_.check(k.krb5_cc_copy_creds(context_.get(), source, cache_)));
     KLAMM_TRY_ASSIGN(const TicketTimes times, longestTicket());
     const std::int64_t now = systemClock().wallMillis();
     end_ = times.end;
     // If the renewal fails while the ticket is still valid, the next refresh tries again.
-    if (times.renewUntil > times.end && now - times.start > (times.end - times.start) / 2) (void)renew(owner);
+    if (times.renewUntil > times.end && now - times.start > (times.end - times.start) / 2) (void)renew(owner, source);
     if (end_ <= now) return fail(ErrorCode::SaslAuthenticationFailed, "the ticket has expired");
     if (options.keyTab && end_ - now < (times.end - times.start) / 2)
       return fail(ErrorCode::SaslAuthenticationFailed, "the keytab gives a ticket that lasts longer");
-    owner_ = options.principal;
     return {};
   }
 
@@ -202,16 +203,18 @@ class TicketCache final : public Credential {
   }
 
   /// Does what `kinit -R` does, which Java's client runs.
-  [[nodiscard]] Status renew(krb5_principal owner) {
+  [[nodiscard]] Status renew(krb5_principal owner, krb5_ccache source) {
     const Library& k = library();
     krb5_creds ticket = {};
     const auto ticketOwner = context_.own(&ticket, k.krb5_free_cred_contents);
     KLAMM_TRY(context_.check(k.krb5_get_renewed_creds(context_.get(), &ticket, owner, cache_, nullptr)));
+    KLAMM_TRY_ASSIGN(krb5_ccache copy, cacheInMemory(ticket));
+    k.krb5_cc_destroy(context_.get(), std::exchange(cache_, copy));
+    end_ = timesOf(ticket).end;
     KLAMM_TRY_ASSIGN(krb5_ccache renewed, cacheInMemory(ticket));
     auto renewedOwner = context_.own(renewed, k.krb5_cc_destroy);
-    KLAMM_TRY(context_.check(k.krb5_cc_move(context_.get(), renewed, cache_)));
+    KLAMM_TRY(context_.check(k.krb5_cc_move(context_.get(), renewed, source)));
     (void)renewedOwner.release();  // the move has destroyed it
-    end_ = timesOf(ticket).end;
     return {};
   }
 
@@ -219,9 +222,7 @@ class TicketCache final : public Credential {
     // These two calls only read the handle, so several threads may make them.
     const std::string cache = fmt::format("{}:{}", library().krb5_cc_get_type(context_.get(), cache_),
                                           library().krb5_cc_get_name(context_.get(), cache_));
-    KLAMM_TRY_ASSIGN(const auto owner,
-                     owner_.empty() ? GssHandle<gss_name_t>() : importName(owner_, NameType::Principal));
-    KLAMM_TRY_ASSIGN(auto credential, acquire(GSS_C_INITIATE, owner.get(), cache));
+    KLAMM_TRY_ASSIGN(auto credential, acquire(GSS_C_INITIATE, GSS_C_NO_NAME, cache));
     KLAMM_TRY_ASSIGN(auto service, importName(fmt::format("{}@{}", service_, host), NameType::ServiceAtHost));
     auto client = std::make_unique<GssapiClient>(std::move(credential), std::move(service));
     KLAMM_TRY(client->start());
@@ -231,8 +232,6 @@ class TicketCache final : public Credential {
   const Context context_;
   const std::string service_;
   krb5_ccache cache_ = nullptr;
-  std::string owner_;  ///< if set, a login fails once kinit has put another user into the cache
-  bool isPrivate_ = false;
   std::int64_t end_ = 0;
 };
 

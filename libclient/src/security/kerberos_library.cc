@@ -1,6 +1,7 @@
 #include "security/kerberos_library.h"
 
 #include <cerrno>
+#include <cstdlib>
 
 #include "base/shared_library.h"
 #include "base/text.h"
@@ -19,6 +20,8 @@ namespace {
 #define KLAMM_KERBEROS_BIND(name) KLAMM_TRY(file.bind(#name, functions.name));
   KLAMM_KERBEROS_FUNCTIONS(KLAMM_KERBEROS_BIND)
 #undef KLAMM_KERBEROS_BIND
+  // A call that outlasts the library's finalizers aborts the process. Such a call cannot be interrupted.
+  static_cast<void>(std::atexit(awaitGuardedCalls));
   return functions;
 }
 
@@ -52,7 +55,12 @@ constexpr gss_OID_desc kServiceAtHostName{10, const_cast<char*>("\x2a\x86\x48\x8
 
 }  // namespace
 
-Status load() { return loaded() ? Status() : fail(loaded().error()); }
+Status load() {
+  const ForkGuard noFork;
+  KLAMM_TRY(SharedLibrary::load(platform::kGssapi, "GSSAPI"));  // loaded() would remember a transient failure
+  return loaded() ? Status() : fail(loaded().error());
+}
+
 const Library& library() { return *loaded(); }
 
 gss_buffer_desc bufferOf(std::string_view bytes) noexcept { return {bytes.size(), const_cast<char*>(bytes.data())}; }
@@ -127,6 +135,11 @@ Result<Context> Context::make() {
   Context made(context);
   KLAMM_TRY(made.check(code));
   return made;
+}
+
+void Context::destroy(krb5_context context) {
+  const ForkGuard noFork;
+  library().krb5_free_context(context);
 }
 
 Status Context::check(krb5_error_code code) const {

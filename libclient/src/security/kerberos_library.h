@@ -14,6 +14,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/fork_guard.h"
 #include "base/result.h"
 
 // clang-format off
@@ -27,7 +28,7 @@
   F(krb5_free_cred_contents) F(krb5_free_default_realm) F(krb5_free_error_message) F(krb5_free_principal)            \
   F(krb5_get_default_realm) F(krb5_get_error_message) F(krb5_get_init_creds_keytab) F(krb5_get_renewed_creds)        \
   F(krb5_init_context) F(krb5_is_config_principal) F(krb5_kt_close) F(krb5_kt_default) F(krb5_kt_resolve)            \
-  F(krb5_parse_name) F(krb5_principal_compare)
+  F(krb5_parse_name) F(krb5_principal_compare) F(krb5_cc_copy_creds)
 // clang-format on
 
 namespace klamm::security::kerberos {
@@ -50,6 +51,7 @@ class GssHandle {
   GssHandle() = default;
   GssHandle(GssHandle&& other) noexcept : handle_(std::exchange(other.handle_, Handle())) {}
   ~GssHandle() {
+    const ForkGuard noFork;
     OM_uint32 minor = 0;
     if constexpr (std::is_same_v<Handle, gss_name_t>) library().gss_release_name(&minor, &handle_);
     if constexpr (std::is_same_v<Handle, gss_cred_id_t>) library().gss_release_cred(&minor, &handle_);
@@ -106,7 +108,8 @@ class Context {
   }
 
  private:
-  explicit Context(krb5_context context) : context_(context, library().krb5_free_context) {}
+  explicit Context(krb5_context context) : context_(context, &destroy) {}
+  static void destroy(krb5_context context);
   std::unique_ptr<std::remove_pointer_t<krb5_context>, decltype(Library::krb5_free_context)> context_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/fork_guard.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "security/kerberos.h"
@@ -33,6 +34,7 @@ class GssapiServer final : public SaslServer {
   explicit GssapiServer(const GssapiMechanism& mechanism) : mechanism_(mechanism) {}
 
   Result<Step> evaluate(std::string_view message) override {
+    const ForkGuard noFork;
     Result<Step> step = (this->*next_)(message);
     if (step) return step;
     mechanism_.log.info("refused a Kerberos login: {}", printableText(step.error().context()));
@@ -102,6 +104,7 @@ Result<std::unique_ptr<ServerMechanism>> kerberosServer(const JaasConfig& jaas, 
                 "keyTab=\"FILE\" principal=\"kafka/HOST@REALM\";");
   }
   KLAMM_TRY(kerberos::load());
+  const ForkGuard noFork;
   KLAMM_TRY_ASSIGN(const auto context, kerberos::Context::make());
   auto keys = kerberos::keysOf(principal, kerberos::placeNamed(jaas.option("keyTab").value_or("")));
   if (!keys) {
