@@ -86,11 +86,22 @@ Status LogDirectories::checkMetadataPlace() const {
                             "was changed",
                             directory.path, expected.path));
   }
-  if (partitions == 0 || isInPlace || !isSoleVoter_) return {};
-  return fail(ErrorCode::InvalidConfig,
-              fmt::format("the log directories hold {} partitions, but {} holds no metadata log for them: set "
-                          "metadata.log.dir to the directory of {}-0. Nothing was changed",
-                          partitions, expected.path, kMetadataPartition.topic));
+  if (isInPlace || !isSoleVoter_) return {};
+  if (partitions > 0)
+    return fail(ErrorCode::InvalidConfig,
+                fmt::format("the log directories hold {} partitions, but {} holds no metadata log for them: set "
+                            "metadata.log.dir to the directory of {}-0. {}. Nothing was changed",
+                            partitions, expected.path, kMetadataPartition.topic, kAdviceToRejoin));
+  // The lost log may have added voters. A second quorum with their cluster id could overwrite their logs.
+  for (const log::LogDirectory& directory : logs->directories()) {
+    KLAMM_TRY_ASSIGN(const bool wasUsed, options_.disk.exists(directory.path + "/recovery-point-offset-checkpoint"));
+    if (wasUsed)
+      return fail(ErrorCode::InvalidConfig,
+                  fmt::format("this node has run before, but {} holds no metadata log: restore it from a backup. {}. "
+                              "Nothing was changed",
+                              expected.path, kAdviceToRejoin));
+  }
+  return {};
 }
 
 }  // namespace klamm::broker

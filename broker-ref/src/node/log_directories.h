@@ -13,6 +13,11 @@
 
 namespace klamm::broker {
 
+/// For a controller that has lost its metadata log, and whose settings name no other voter.
+inline constexpr const char* kAdviceToRejoin =
+    "If the cluster has other controllers, list them in controller.quorum.bootstrap.servers and unset "
+    "controller.quorum.voters instead";
+
 inline const TopicPartition kMetadataPartition{"__cluster_metadata", 0};
 
 /// Threading: the thread that starts the node.

@@ -78,15 +78,17 @@ Status NodeComponents::openMetadata() {
   settings.worker = &quorumWorker();
   settings.log = options.log;
   KLAMM_TRY_ASSIGN(metadata, raft::MetadataLog::open(settings));
-  logs->setMetadataLog(&metadata->partitionLog());
-  committedAtStart = metadata->snapshot().offset;
-  if (quorum.isSoleVoter() && metadata->end().offset == 0 && settings.wasUsed) {
+  const bool wouldStartOver = settings.recoveryPoint > 0 && !metadata->mustAbstain();
+  if (quorum.isSoleVoter() && metadata->end().offset == 0 && (settings.wasUsed || wouldStartOver)) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
-        fmt::format(
-            "the metadata log in {} is empty, but partitions exist: restore it from a backup. Nothing was changed",
-            settings.directory));
+        fmt::format("the metadata log in {} is empty, but this node has run before: restore it from a backup. {}. "
+                    "Nothing was changed",
+                    settings.directory, kAdviceToRejoin));
   }
+  // Not earlier: a rejected start must keep the old recovery point, so that the next one is rejected too.
+  logs->setMetadataLog(&metadata->partitionLog());
+  committedAtStart = metadata->snapshot().offset;
   // The marker now records the loss. If the old recovery point did too, removing the marker would not help.
   return metadata->mustAbstain() ? logs->saveCheckpointsNow() : Status();
 }

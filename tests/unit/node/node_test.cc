@@ -44,6 +44,26 @@ TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsInAnotherDirectory) {
   EXPECT_EQ(again.end("users"), 0);
 }
 
+/// Only the lost log knew whether there are other voters.
+TEST(NodeStart, AVoterWithoutPartitionsNeverReplacesItsLostLogWithANewQuorum) {
+  const std::string directory = "/data/__cluster_metadata-0";
+  for (const bool clean : {true, false}) {
+    for (const bool keepsDirectory : {true, false}) {
+      MemoryDisk disk;
+      {
+        RunningNode node(disk);
+        node.advance(std::chrono::seconds(6));  // the checkpoints are written
+        if (clean) node.stop();
+      }
+      ASSERT_TRUE(disk.removeAll(directory));
+      ASSERT_TRUE(!keepsDirectory || disk.createDirectory(directory));
+      for (int attempt = 0; attempt < 3; ++attempt)
+        EXPECT_THAT(RunningNode(disk).refused, HasSubstr("controller.quorum.bootstrap.servers"))
+            << clean << keepsDirectory << attempt;
+    }
+  }
+}
+
 TEST(NodeStart, FailsWithoutChangesIfTheMetadataLogIsDamaged) {
   for (const bool clean : {true, false}) {
     MemoryDisk disk;
