@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <deque>
-#include <thread>
 #include <utility>
 
 #include "base/mutex.h"
 #include "base/peer_text.h"
+#include "base/process.h"
 
 namespace klamm::broker {
 namespace {
@@ -55,6 +55,13 @@ std::string asOneLine(std::string_view text) {
 struct AsyncLog::State {
   explicit State(LogSink target) : sink(std::move(target)) {}
 
+  void deliver(LogLevel level, std::string_view line) const {
+    try {
+      sink(level, line);
+    } catch (...) {  // there is nowhere to report it
+    }
+  }
+
   void run() {
     for (;;) {
       Line taken;
@@ -73,8 +80,8 @@ struct AsyncLog::State {
         working = true;
       }
       if (omittedBefore != 0)
-        sink(LogLevel::Warn, fmt::format("{} log lines were dropped: the log output is too slow", omittedBefore));
-      sink(taken.level, taken.text);
+        deliver(LogLevel::Warn, fmt::format("{} log lines were dropped: the log output is too slow", omittedBefore));
+      deliver(taken.level, taken.text);
     }
     const MutexLock lock(mutex);
     ended = true;
@@ -90,11 +97,11 @@ struct AsyncLog::State {
   bool working KLAMM_GUARDED_BY(mutex) = false;  ///< the sink is processing a line
   bool stopping KLAMM_GUARDED_BY(mutex) = false;
   bool ended KLAMM_GUARDED_BY(mutex) = false;
-  std::thread thread;
+  Thread thread;
 };
 
 AsyncLog::AsyncLog(LogSink sink, AtEnd atEnd) : state_(std::make_shared<State>(std::move(sink))), atEnd_(atEnd) {
-  state_->thread = std::thread([state = state_] { state->run(); });
+  state_->thread = startThread([state = state_] { state->run(); });
 }
 
 AsyncLog::~AsyncLog() {

@@ -2,6 +2,8 @@
 
 #include <gmock/gmock.h>
 
+#include <csignal>
+#include <stdexcept>
 #include <vector>
 
 #include "base/mutex.h"
@@ -44,6 +46,28 @@ class BlockingSink {
   int calls_ = 0;
   std::vector<std::string> lines_;
 };
+
+TEST(AsyncLog, ContinuesAfterTheSinkThrows) {
+  int calls = 0;
+  const auto sink = [&](LogLevel, std::string_view) {
+    ++calls;
+    throw std::runtime_error("closed");
+  };
+  AsyncLog log(sink, AsyncLog::AtEnd::WaitForSink);
+  for (const char* line : {"one", "two"}) log.write(LogLevel::Info, line);
+  log.flush(std::chrono::seconds(30));
+  EXPECT_EQ(calls, 2);
+}
+
+TEST(AsyncLog, ItsThreadTakesNoSignals) {
+  sigset_t blocked = {};
+  AsyncLog log([&](LogLevel, std::string_view) { ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked); },
+               AsyncLog::AtEnd::WaitForSink);
+  log.write(LogLevel::Info, "one");
+  log.flush(std::chrono::seconds(30));
+  EXPECT_EQ(sigismember(&blocked, SIGTERM), 1);
+  EXPECT_EQ(sigismember(&blocked, SIGTTOU), 1) << "with stty tostop, a log line would suspend a node of klamm cluster";
+}
 
 TEST(AsyncLog, DeliversEveryLineInOrderBeforeDestruction) {
   BlockingSink blocking;
