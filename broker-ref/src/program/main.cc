@@ -247,7 +247,8 @@ void announceAsKafka(bool isBroker) {
   klamm::net::Wakeup& stop = *stopRequested;
   std::signal(SIGTERM, onSignal);
   std::signal(SIGINT, onSignal);
-  std::signal(SIGHUP, onSignal);  // the terminal was closed
+  const bool isUnderNohup = std::signal(SIGHUP, SIG_IGN) == SIG_IGN;
+  if (!isUnderNohup) std::signal(SIGHUP, onSignal);  // the terminal was closed
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // exceeding the file size limit only fails the write
 

@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shlex
+import signal
 import socket
 import subprocess
 import tempfile
@@ -147,6 +148,14 @@ class ClusterTool(unittest.TestCase):
         script = "kill -HUP $PPID $$; echo alive; kill -KILL $PPID; exec sleep 100"
         command = ["nohup", BIN / "klamm", "cluster", "run", "-n", "1", "--data", data, "--", "sh", "-c", script]
         self.assertEqual(subprocess.run(command, capture_output=True, timeout=60).stdout, b"alive\n")
+
+    def test_a_broker_ignores_a_hangup_under_nohup(self):
+        command = ["nohup", BIN / "klamm-broker", "--port", "0"]
+        broker = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+        self.addCleanup(broker.terminate)
+        self.assertIn(b"ready", broker.stdout.readline())
+        broker.send_signal(signal.SIGHUP)
+        self.assertRaises(subprocess.TimeoutExpired, broker.wait, 1)
 
     def test_run_reports_failures_as_a_shell_does(self):
         for words, code, message in (
