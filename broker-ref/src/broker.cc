@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <system_error>
 
 #include "base/platform/system.h"
 #include "base/process.h"
@@ -308,7 +309,11 @@ Status Broker::run(const std::string& voters) {
   if (components.server) components.server->setQuotas(components.context->quotas);
   if (components.node->isLive()) KLAMM_TRY(components.server->start());
   if (components.node->isLive() || !components.server) setLive();
-  thread_ = startThread([components = components_.get()] { components->loop->run(); });
+  try {
+    thread_ = startThread([components = components_.get()] { components->loop->run(); });
+  } catch (const std::system_error& error) {
+    return klamm::fail(ErrorCode::IoFailed, std::string("cannot start the broker's thread: ") + error.what());
+  }
   return {};
 }
 

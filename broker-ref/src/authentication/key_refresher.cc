@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <new>
+#include <system_error>
 #include <utility>
 
 #include "base/process.h"
@@ -28,7 +29,11 @@ Result<std::unique_ptr<KeyRefresher>> KeyRefresher::start(Source source, Log log
   std::unique_ptr<KeyRefresher> refresher(new KeyRefresher(std::move(source), std::move(log)));
   if (const Status fetched = refresher->refresh(); !fetched)
     return fail(ErrorCode::InvalidConfig, "cannot load the OAuth keys: " + fetched.error().context());
-  refresher->thread_ = startThread([self = refresher.get()] { self->run(); });
+  try {
+    refresher->thread_ = startThread([self = refresher.get()] { self->run(); });
+  } catch (const std::system_error& error) {
+    return fail(ErrorCode::IoFailed, std::string("cannot start the thread for the OAuth keys: ") + error.what());
+  }
   return refresher;
 }
 

@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <klamm/broker/embedded.h>
 #include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
@@ -17,6 +18,7 @@
 #include "authentication/local_security.h"
 #include "base/logging.h"
 #include "base/process.h"
+#include "base/text.h"
 #include "broker.h"
 #include "config/file_check.h"
 #include "config/local_cluster.h"
@@ -84,6 +86,12 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
     (void)stop();
     if (temporary) (void)log::systemDisk().removeAll(directory);
   }
+  /// A forked child shares the parent's sockets, but has none of its threads.
+  void checkProcess() const {
+    if (!owningProcess.isCurrent())
+      throwError(
+          Error(ErrorCode::IllegalState, "cannot control an embedded broker in a forked child: do it in the parent"));
+  }
   [[nodiscard]] bool isCluster() const noexcept { return nodes.size() > 1; }
   [[nodiscard]] std::string voters() const;
   [[nodiscard]] std::uint16_t holdFreePort();
@@ -109,10 +117,37 @@ namespace {
   return fmt::format("{}:{}", listeners.substr(0, listeners.size() - 2), port);
 }
 
+[[nodiscard]] std::string absoluteDirectory(const std::string& directory) {
+  if (directory.empty() || directory.starts_with('/')) return directory;
+  std::string path = std::filesystem::absolute(directory);
+  if (path.find(',') != std::string::npos)  // log.dirs would split it in two
+    throwError(Error(ErrorCode::InvalidConfig, fmt::format("cannot keep data in {}: the path contains a comma", path)));
+  return path;
+}
+
+/// The nodes open files for as long as they run, and the program may change its working directory meanwhile.
+void makePathsAbsolute(EmbeddedOptions& options) {
+  options.dataDirectory = absoluteDirectory(options.dataDirectory);
+  const auto expanded = config::makeExpanded({options.config.begin(), options.config.end()});
+  if (!expanded) throwError(expanded.error());
+  const auto resolve = [&](const char* key, const std::vector<std::string>& given) {
+    std::vector<std::string> paths = given;
+    for (std::string& path : paths) path = absoluteDirectory(path);
+    if (paths != given) options.config[key] = fmt::format("{}", fmt::join(paths, ","));
+  };
+  resolve("log.dirs", expanded->list("log.dirs"));
+  resolve("metadata.log.dir", {std::string(expanded->text("metadata.log.dir"))});
+  for (auto& [key, value] : options.config) {
+    const std::string_view path = trimmed(value);
+    if (key.ends_with("store.location") && !path.empty() && !path.starts_with("${"))
+      value = std::filesystem::absolute(path);
+  }
+}
+
 [[nodiscard]] std::string temporaryDirectory() {
   std::error_code error;
   const auto base = std::filesystem::temp_directory_path(error);
-  std::string name = (error ? std::filesystem::path("/tmp") : base) / "klamm-XXXXXX";
+  std::string name = absoluteDirectory((error ? std::filesystem::path("/tmp") : base) / "klamm-XXXXXX");
   if (::mkdtemp(name.data()) == nullptr)
     throwError(
         Error(ErrorCode::IoFailed, fmt::format("cannot create a temporary directory from the template {}", name)));
@@ -367,7 +402,7 @@ Embedded::~Embedded() = default;
 Embedded::Embedded(Embedded&&) noexcept = default;
 Embedded& Embedded::operator=(Embedded&&) noexcept = default;
 
-Embedded Embedded::start(EmbeddedOptions options) {
+Embedded Embedded::start(EmbeddedOptions options) try {
   const klamm::detail::CancellationGuard noCancel;
   constexpr int kMaxNodes = 9;
   const bool hasOnePort =
@@ -379,6 +414,7 @@ Embedded Embedded::start(EmbeddedOptions options) {
             ? "port, listeners and controller.quorum.voters cannot be set for more than one node"
             : fmt::format("cannot start a cluster of {} nodes: nodes must be 1 to {}", options.nodes, kMaxNodes)));
   }
+  makePathsAbsolute(options);
   auto state = std::make_unique<State>();
   state->security = securityOf(options);
   state->options = std::move(options);
@@ -397,6 +433,8 @@ Embedded Embedded::start(EmbeddedOptions options) {
     state->endpoint = *std::move(endpoint);
   }
   return Embedded(std::move(state));
+} catch (const std::system_error& error) {  // no thread, or no working directory
+  throwError(Error(ErrorCode::IoFailed, fmt::format("cannot start the broker: {}", error.what())));
 }
 
 std::string Embedded::bootstrapServers() const {
@@ -428,12 +466,14 @@ bool Embedded::isRunning() const noexcept {
 }
 
 void Embedded::stop() {
+  state_->checkProcess();
   const klamm::detail::CancellationGuard noCancel;
   const MutexLock lock(state_->mutex);
   if (const Status stopped = state_->stop(); !stopped) throwError(stopped.error());
 }
 
 void Embedded::kill() {
+  state_->checkProcess();
   const klamm::detail::CancellationGuard noCancel;
   const MutexLock lock(state_->mutex);
   state_->kill();
@@ -454,6 +494,7 @@ void Embedded::restart() {
 }
 
 Error Embedded::execute(std::string_view commands, std::string& output) {
+  state_->checkProcess();
   const auto result = state_->injector->run(commands);
   output = result.value_or("");
   return result ? Error() : result.error();

@@ -167,6 +167,43 @@ TEST_F(EmbeddedTest, AForkedChildDoesNotAffectItsParent) {
   EXPECT_EQ(producer->send({.topic = "orders", .value = "v"}).get().offset, 0);
 }
 
+TEST_F(EmbeddedTest, AForkedChildCannotStopItsParentsBroker) {
+  Embedded broker = Embedded::start();
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(20);
+    EXPECT_THROW(broker.stop(), IllegalStateException);
+    EXPECT_THROW(broker.kill(), IllegalStateException);
+    EXPECT_THROW(broker.kill(1), IllegalStateException);
+    EXPECT_THROW(broker.restart(), IllegalStateException);
+    ::_exit(HasFailure() ? 1 : 0);
+  }
+  int status = -1;
+  ASSERT_EQ(::waitpid(child, &status, 0), child);
+  ASSERT_EQ(status, 0);
+  createTopic(broker, "orders");
+}
+
+TEST_F(EmbeddedTest, RelativeDirectoriesDoNotFollowTheWorkingDirectory) {
+  const auto before = std::filesystem::current_path();
+  const auto elsewhere = std::filesystem::path(directory_) / "else,where";
+  std::filesystem::create_directories(elsewhere);
+  for (const auto& options : {EmbeddedOptions{.dataDirectory = "data"},
+                              EmbeddedOptions{.config = {{"log.dirs", "a, b"}, {"metadata.log.dir", "m"}}}}) {
+    std::filesystem::current_path(directory_);
+    Embedded broker = Embedded::start(options);
+    std::filesystem::current_path(elsewhere);
+    broker.produce("orders", {"tea"});
+    broker.restart();
+    broker.stop();
+    EXPECT_NE(refusal(options).find("contains a comma"), std::string::npos);
+    EXPECT_TRUE(std::filesystem::is_empty(elsewhere));
+    std::filesystem::current_path(directory_);
+    EXPECT_EQ(Embedded::start(options).values("orders"), Values{"tea"});
+  }
+  std::filesystem::current_path(before);
+}
+
 TEST_F(EmbeddedTest, RejectsADirectoryThatIsInUse) {
   const Embedded broker = Embedded::start({.dataDirectory = directory_});
   EXPECT_NE(refusal({.dataDirectory = directory_}).find(directory_), std::string::npos);
