@@ -27,9 +27,8 @@ bool waitAroundFork(Condition isOver) noexcept {
 }
 
 void awaitForkGuards() {
-  const detail::CancellationGuard noCancel;
   ++pendingForks;  // first, so that overlapping guards cannot starve the fork
-  waitAroundFork([] { return guardedThreads == 0; });
+  awaitGuardedCalls();
 }
 
 void resetForkGuards() {
@@ -51,6 +50,11 @@ bool tryGuardThread() noexcept {
 }
 
 }  // namespace
+
+void awaitGuardedCalls() noexcept {
+  const detail::CancellationGuard noCancel;
+  waitAroundFork([] { return guardedThreads == 0; });
+}
 
 ForkGuard::ForkGuard() noexcept {
   ++forkGuardDepth;

@@ -20,4 +20,7 @@ class ForkGuard {
   detail::CancellationGuard noCancel_;  ///< a cancelled thread would not release those locks either
 };
 
+/// Waits until no thread holds a ForkGuard, but only for about two seconds.
+void awaitGuardedCalls() noexcept;
+
 }  // namespace klamm
