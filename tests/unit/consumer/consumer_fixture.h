@@ -62,7 +62,7 @@ class FakeMetadata final : public client::Metadata {
     return listeners_.size();
   }
   void removeListener(std::uint64_t id) override { listeners_[id - 1] = nullptr; }
-  void await(std::uint64_t, TimePoint, Waiter) override {}
+  void await(std::uint64_t, TimePoint, Waiter waiter) override { waiters_.push_back(std::move(waiter)); }
 
   Uuid topicId_;                   ///< for the next setTopic()
   std::string clusterId_ = "one";  ///< for the next setTopic()
@@ -71,6 +71,7 @@ class FakeMetadata final : public client::Metadata {
   std::vector<Uuid> ids_;
   bool all_ = false;
   int updates_ = 0;
+  std::vector<Waiter> waiters_;  ///< only the test calls them
 
  private:
   std::shared_ptr<const client::ClusterSnapshot> snapshot_ = std::make_shared<client::ClusterSnapshot>();

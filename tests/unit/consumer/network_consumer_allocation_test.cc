@@ -5,6 +5,7 @@
 
 #include <new>
 
+#include "client/errors/cause.h"
 #include "consumer_fixture.h"
 #include "support/process/allocations.h"
 
@@ -88,6 +89,18 @@ std::size_t allocationsOfHeldFetch(int pausedTopics) {
 
 TEST(ConsumerAllocations, HeldFetchDoesNotDependOnIdleTopics) {
   EXPECT_EQ(allocationsOfHeldFetch(50), allocationsOfHeldFetch(1));
+}
+
+TEST(ConsumerAllocations, AFailedIoThreadStopsWatchingTheMetadata) {
+  ConsumerFixture fixture(earliest(), /*group=*/false);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.poll();
+  auto waiters = std::exchange(fixture.metadata.waiters_, {});
+  ASSERT_EQ(waiters.size(), 1U);
+  fixture.shared->fail(client::outOfMemory());
+  waiters.front()(klamm::fail(client::outOfMemory()));
+  EXPECT_TRUE(fixture.metadata.waiters_.empty()) << "a real client would call it at once, until the stack overflows";
+  EXPECT_EQ(fixture.pollError().code(), ErrorCode::Cancelled);
 }
 
 /// A group's only member, which reads two partitions of eight records each.

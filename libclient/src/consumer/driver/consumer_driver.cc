@@ -340,7 +340,8 @@ void ConsumerDriver::watchMetadata() {
                           lifetime_.guard([this](Result<client::Snapshot> update) {
                             if (!update) {
                               const Error& error = update.error();
-                              if (!error.fatal() || error.code() == ErrorCode::Closed) {
+                              // A closed or failed client would call the next waiter at once, without end.
+                              if (!error.fatal() || error.code() == ErrorCode::Closed || shared_.failed) {
                                 watchesMetadata_ = false;
                                 return;
                               }
