@@ -82,10 +82,12 @@ void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapsho
   topicChecks_.noteTopicId(shared_.subscriptions, state, cluster);
   const client::PartitionMetadata* known = cluster.partition(state.name->topic, state.name->partition);
   if (known == nullptr || known->leader < 0) return;
-  // The metadata forgets a topic's epochs when a response lacks the topic, and then accepts those of a lagging broker.
+  // The metadata forgets a topic's epochs at a rebootstrap, or when a response lacks the topic. It then accepts those
+  // of a lagging broker. Only a new id explains a lower epoch; otherwise EpochChecks must find the reason.
+  const bool hasNewId = !formerId.isZero() && formerId != state.topicId;
   const bool isOlder =
       state.hasPosition() && known->leaderEpoch >= 0 && known->leaderEpoch < state.position.leaderEpoch;
-  if (isOlder && !formerId.isZero() && formerId == state.topicId)
+  if (isOlder && !hasNewId)
     state.awaitedEpoch = std::max(state.awaitedEpoch, state.position.leaderEpoch);
   else
     shared_.subscriptions.onLeaderChanged(state, known->leaderEpoch, canValidate(known->leader));
