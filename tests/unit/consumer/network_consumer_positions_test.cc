@@ -340,7 +340,77 @@ TEST(NewTopicId, StartsAgainIfNoBatchWasRead) {
   fixture.expireFetches();
   fixture.metadata.topicId_ = Uuid{2, 2};
   fixture.metadata.setTopic("t", 1);
+  std::int64_t unchecked = -1;
+  EXPECT_EQ(fixture.backend->position(kT0, 0ms, unchecked).code(), ErrorCode::RequestTimedOut);
+  fixture.run();
   EXPECT_EQ(positionOf(fixture, kT0), 0);
+}
+
+/// A consumer at offset 2 of t-1, whose metadata has just got another topic id. No leader has responded since.
+struct UnconfirmedIdFixture : ConsumerFixture {
+  UnconfirmedIdFixture(bool hasReadBatch, int partitions) : ConsumerFixture({.autoCommit = false}) {
+    showTopic({1, 1}, 2);
+    broker.append(kT0, 2);  // an equal batch in another partition proves nothing
+    broker.append(kT1, 2);
+    broker.committed[kT1] = {hasReadBatch ? 0 : 2, {}, ""};
+    EXPECT_FALSE(backend->assign({kT1}));
+    poll();
+    expireFetches();
+    showTopic({9, 9}, partitions);
+  }
+  void showTopic(Uuid id, int partitions) {
+    metadata.topicId_ = id;
+    metadata.setTopic("t", partitions);
+  }
+};
+
+TEST(NewTopicId, ThatNoLeaderAcceptsCostsNeitherThePositionNorItsCommit) {
+  for (const auto& [hasReadBatch, partitions] : {std::pair(false, 2), std::pair(true, 1)}) {
+    UnconfirmedIdFixture fixture(hasReadBatch, partitions);
+    auto check = fixture.network.find<protocol::FetchRequest>();
+    ASSERT_TRUE(check);
+    EXPECT_EQ(check.request.topics.at(0).topicId, (Uuid{9, 9}));
+    protocol::FetchResponse response;
+    response.responses.emplace_back().partitions.emplace_back().errorCode = ErrorCode::UnknownTopicId;
+    check.respond(response);
+    EXPECT_TRUE(fixture.poll().empty());
+    ASSERT_FALSE(fixture.backend->commitWithRetries({}, {}, [](const Error& error) { EXPECT_FALSE(error); }));
+    fixture.showTopic({1, 1}, 2);
+    fixture.run();
+    ASSERT_EQ(fixture.broker.commits.size(), 1U);
+    EXPECT_EQ(fixture.broker.commits.front().at(kT1).offset, 2);
+  }
+}
+
+TEST(NewTopicId, ThatCannotBeCheckedHoldsUpNoOtherTopicAndIsLeftToTheCoordinator) {
+  for (const std::int16_t version : {std::int16_t{9}, std::int16_t{10}}) {
+    UnconfirmedIdFixture fixture(/*hasReadBatch=*/false, /*partitions=*/2);
+    const auto unansweredCheck = fixture.network.find<protocol::FetchRequest>();
+    fixture.network.setVersion(1, protocol::ApiKey::OffsetCommit, version);
+    fixture.broker.silent = true;
+    const TopicPartition other{"other", 0};
+    OffsetCommits::Commit commit{.offsets = {{kT1, {2}}, {other, {7}}}, .untilDeadline = true};
+    commit.topicIds = {{kT1, Uuid{1, 1}}, {other, Uuid{5, 5}}};
+    commit.givesUpOnDeletedTopics = true;
+    commit.deadline = fixture.clock.now() + 5min;
+    fixture.driver().commit(std::move(commit));
+    auto first = fixture.network.find<protocol::OffsetCommitRequest>();
+    ASSERT_TRUE(first);
+    EXPECT_EQ(first.request.topics.size(), 1U);
+    first.respond({});
+    fixture.advance(30s);
+    const auto last = fixture.network.find<protocol::OffsetCommitRequest>();
+    ASSERT_TRUE(last);
+    EXPECT_EQ(last.request.topics.back().topicId == (Uuid{1, 1}), version == 10);
+  }
+}
+
+TEST(RecreatedTopic, APartitionThatIsGoneGetsNoCommitAndHoldsUpNone) {
+  UnconfirmedIdFixture fixture(/*hasReadBatch=*/true, /*partitions=*/1);
+  EXPECT_FALSE(fixture.backend->commitSync({}, {}));
+  EXPECT_TRUE(fixture.broker.commits.empty());
+  fixture.showTopic({9, 9}, 2);
+  EXPECT_EQ(positionOf(fixture, kT1), 0);
 }
 
 TEST(NewTopicId, InAnotherClusterKeepsThePositionAndValidatesItLikeJava) {
@@ -356,9 +426,9 @@ TEST(NewTopicId, InAnotherClusterKeepsThePositionAndValidatesItLikeJava) {
   EXPECT_NE(fixture.warnings.find("the cluster id is new too"), std::string::npos) << fixture.warnings;
 }
 
-TEST(StaleMetadata, ALowerEpochOfTheSameTopicStopsTheFetches) {
+void expectALowerEpochToStopTheFetches(Uuid topicId) {
   ConsumerFixture fixture(earliest(), /*group=*/false);
-  fixture.metadata.topicId_ = {0, 1};
+  fixture.metadata.topicId_ = topicId;
   fixture.metadata.setTopic("t", 4);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   EXPECT_EQ(positionOf(fixture, kT0), 0);
@@ -370,6 +440,10 @@ TEST(StaleMetadata, ALowerEpochOfTheSameTopicStopsTheFetches) {
   fixture.poll();
   EXPECT_TRUE(fixture.network.find<protocol::FetchRequest>());
 }
+
+TEST(StaleMetadata, ALowerEpochOfTheSameTopicStopsTheFetches) { expectALowerEpochToStopTheFetches({0, 1}); }
+
+TEST(StaleMetadata, ALowerEpochStopsTheFetchesWithoutTopicIds) { expectALowerEpochToStopTheFetches({}); }
 
 TEST(Lag, ALateFetchResponseDoesNotLowerTheEnd) {
   ConsumerFixture fixture(earliest(), /*group=*/false);

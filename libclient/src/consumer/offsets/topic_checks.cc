@@ -1,6 +1,7 @@
 #include "consumer/offsets/topic_checks.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
@@ -16,8 +17,18 @@ namespace {
 /// Each response holds a whole batch, so this limits the memory.
 constexpr int kMaxChecksPerBroker = 5;
 
+/// Returns the partition itself, or another one of its topic if it is gone. Returns null if there is no leader to ask.
+const client::PartitionMetadata* partitionToFetch(const client::ClusterSnapshot& cluster, const TopicPartition& name) {
+  const auto hasLeader = [](const client::PartitionMetadata& partition) { return partition.leader >= 0; };
+  if (const auto* own = cluster.partition(name.topic, name.partition)) return hasLeader(*own) ? own : nullptr;
+  const client::TopicMetadata* topic = cluster.topic(name.topic);
+  if (topic == nullptr) return nullptr;
+  const auto other = std::ranges::find_if(topic->partitions, hasLeader);
+  return other == topic->partitions.end() ? nullptr : &*other;
+}
+
 /// Asks for one partition only, because a broker exceeds the size limit only for the first batch of a response.
-protocol::FetchRequest requestForLastBatch(const PartitionState& state, std::int32_t leaderEpoch) {
+protocol::FetchRequest requestForLastBatch(const PartitionState& state, const client::PartitionMetadata& from) {
   protocol::FetchRequest request;
   request.maxWaitMs = 0;
   request.minBytes = 1;
@@ -27,15 +38,16 @@ protocol::FetchRequest requestForLastBatch(const PartitionState& state, std::int
   topic.topic = state.name->topic;
   topic.topicId = state.topicId;
   auto& entry = topic.partitions.emplace_back();
-  entry.partition = state.name->partition;
-  entry.currentLeaderEpoch = leaderEpoch;
-  entry.fetchOffset = state.log.lastBatch->lastOffset;
+  entry.partition = from.partition;
+  entry.currentLeaderEpoch = from.leaderEpoch;
+  entry.fetchOffset =
+      state.log.lastBatch ? state.log.lastBatch->lastOffset : std::max<std::int64_t>(state.position.offset, 0);
   entry.partitionMaxBytes = 1;
   return request;
 }
 
 /// Returns whether the response to requestForLastBatch() has the batch, or an error if it does not tell.
-Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const BatchFingerprint& wanted) {
+Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const std::optional<BatchFingerprint>& wanted) {
   if (!response) return klamm::fail(response.error());
   if (response->errorCode != ErrorCode::None) return klamm::fail(Error(response->errorCode));
   if (response->responses.empty() || response->responses.front().partitions.empty())
@@ -74,19 +86,21 @@ void TopicChecks::noteTopicId(SubscriptionState& subscriptions, PartitionState& 
   if (change == TopicChange::Reverted) consequence = "continuing at the position that was read under this id";
   if (change == TopicChange::NeedsCheck) consequence = "checking whether the topic was deleted and created again";
   log_.warn("the topic id of {} has changed to {}; {}", state.name->toString(), topic->id.toString(), consequence);
-  if (!state.awaitsTopicCheck) return;
-  const bool isDecided = decideWithoutRequest(subscriptions, state, cluster);
-  if (!isDecided) hasChecks_ = true;
+  if (state.awaitsTopicCheck) hasChecks_ = true;
 }
 
-bool TopicChecks::decideWithoutRequest(SubscriptionState& subscriptions, PartitionState& state,
-                                       const client::ClusterSnapshot& cluster) {
-  const client::TopicMetadata* topic = cluster.topic(state.name->topic);
-  if (!state.log.lastBatch)
-    startAgain(subscriptions, state, "no batch was read that could show that it is the same topic");
-  else if (topic != nullptr && !topic->partitions.empty() && state.name->partition >= std::ssize(topic->partitions))
+void TopicChecks::decide(SubscriptionState& subscriptions, PartitionState& state, const Check& check,
+                         bool hasLastBatch) {
+  if (check.isPartitionGone) {
     startAgain(subscriptions, state, "the topic no longer has this partition");
-  return !state.awaitsTopicCheck;
+  } else if (!state.log.lastBatch) {
+    startAgain(subscriptions, state, "no batch was read that could show that it is the same topic");
+  } else if (!hasLastBatch) {
+    startAgain(subscriptions, state, "the last batch that was read is gone");
+  } else {
+    log_.warn("keeping the position in {}: the last batch that was read is still there", check.partition.toString());
+    SubscriptionState::keepPosition(state);
+  }
 }
 
 void TopicChecks::startAgain(SubscriptionState& subscriptions, PartitionState& state, std::string_view reason) {
@@ -99,7 +113,6 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
   if (!std::exchange(hasChecks_, false)) return wakeAt;
   std::vector<Check> checks;
   bool isLeaderMissing = false;
-  bool hasDecided = false;
   {
     const MutexLock lock(shared_.mutex);
     for (PartitionState* marked : shared_.subscriptions.partitions().marked()) {
@@ -107,25 +120,24 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
       PartitionState& state = *marked;
       const TopicPartition& partition = *state.name;
       hasChecks_ = true;
-      if (decideWithoutRequest(shared_.subscriptions, state, cluster)) hasDecided = true;
       if (state.retryAt > now) wakeAt = std::min(wakeAt, state.retryAt);
-      if (!state.awaitsTopicCheck || state.isLookingUp || state.retryAt > now) continue;
-      const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
-      if (known == nullptr || known->leader < 0) {
+      if (state.isLookingUp || state.retryAt > now) continue;
+      const client::PartitionMetadata* known = partitionToFetch(cluster, partition);
+      if (known == nullptr) {
         isLeaderMissing = true;
       } else if (inFlight_[known->leader] < kMaxChecksPerBroker) {
         ++inFlight_[known->leader];
         state.isLookingUp = true;
         checks.push_back({.partition = partition,
                           .incarnation = state.incarnation,
+                          .isPartitionGone = known->partition != partition.partition,
                           .leader = known->leader,
-                          .request = requestForLastBatch(state, known->leaderEpoch)});
+                          .request = requestForLastBatch(state, *known)});
       }
     }
   }
   if (isLeaderMissing) metadata_.requestUpdate("a leader is not known");
   for (Check& check : checks) send(std::make_shared<Check>(std::move(check)));
-  if (hasDecided) changed_();
   return wakeAt;
 }
 
@@ -142,11 +154,10 @@ void TopicChecks::onResponse(const Check& check, const Result<protocol::FetchRes
   {
     const MutexLock lock(shared_.mutex);
     PartitionState* state = shared_.subscriptions.partitions().edit(check.partition, check.incarnation);
-    if (state != nullptr && state->awaitsTopicCheck && state->log.lastBatch) {
+    if (state != nullptr && state->awaitsTopicCheck) {
       state->isLookingUp = false;
-      const Result<bool> isThere = hasBatch(response, *state->log.lastBatch);
+      const Result<bool> isThere = hasBatch(response, state->log.lastBatch);
       hasFailed = !isThere;
-      if (!hasFailed) stalls_.succeed(check.partition, clock_.now());
       if (hasFailed) {
         state->retryAt = clock_.now() + settings_.retryBackoff;
         const Error& error = isThere.error();
@@ -155,12 +166,9 @@ void TopicChecks::onResponse(const Check& check, const Result<protocol::FetchRes
           shared_.raise({client::partitionError(error, "checking the position of", check.partition), check.partition,
                          check.incarnation});
         }
-      } else if (*isThere) {
-        log_.warn("keeping the position in {}: the last batch that was read is still there",
-                  check.partition.toString());
-        SubscriptionState::keepPosition(*state);
       } else {
-        startAgain(shared_.subscriptions, *state, "the last batch that was read is gone");
+        stalls_.succeed(check.partition, clock_.now());
+        decide(shared_.subscriptions, *state, check, *isThere);
       }
       shared_.notify();
     }

@@ -25,6 +25,9 @@ namespace klamm::consumer {
 /// stays if the batch has the same offset and CRC. In every other case the partition starts again, because repeating
 /// records is safer than skipping them.
 ///
+/// Metadata alone never drops a position, because a lagging broker may report the id of an earlier topic. Even if there
+/// is no batch to compare, a leader must first accept the id in a Fetch.
+///
 /// A check needs no permission from the application, whose commit may be waiting for it.
 /// Threading: the I/O thread.
 class TopicChecks {
@@ -44,13 +47,12 @@ class TopicChecks {
   struct Check {
     TopicPartition partition = {};
     std::uint64_t incarnation = 0;
+    bool isPartitionGone = false;  ///< the request names another partition of the topic
     client::NodeId leader = -1;
     protocol::FetchRequest request = {};
   };
 
-  /// Starts the partition again if no request could prove its position. Returns true if it did.
-  bool decideWithoutRequest(SubscriptionState& subscriptions, PartitionState& state,
-                            const client::ClusterSnapshot& cluster);
+  void decide(SubscriptionState& subscriptions, PartitionState& state, const Check& check, bool hasLastBatch);
   void startAgain(SubscriptionState& subscriptions, PartitionState& state, std::string_view reason);
   void send(const std::shared_ptr<Check>& check);
   void onResponse(const Check& check, const Result<protocol::FetchResponse>& response);
