@@ -112,6 +112,10 @@ OffsetMap storedOffsets(const OffsetCommits::Commit& commit, const protocol::Off
   return stored;
 }
 
+bool hasAllTopicIds(const protocol::OffsetCommitRequest& request) {
+  return std::ranges::none_of(request.topics, [](const auto& topic) { return topic.topicId.isZero(); });
+}
+
 bool isUnknownTopic(ErrorCode code) {
   return code == ErrorCode::UnknownTopicOrPartition || code == ErrorCode::UnknownTopicId;
 }
@@ -267,8 +271,9 @@ TimePoint OffsetCommits::failWithoutCoordinator(TimePoint now) {
   return TimePoint::max();
 }
 
+/// The first attempt does not wait, so that a topic that cannot be checked does not cost the others their offsets.
 bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
-  if (commit.awaitsCheckUntil <= now || *commit.abandoned) return false;
+  if (!commit.awaitsCheck || commit.awaitsCheckUntil <= now || *commit.abandoned) return false;
   return std::any_of(commit.offsets.begin(), commit.offsets.end(), [&](const auto& entry) {
     const auto id = commit.topicIds.find(entry.first);
     return id != commit.topicIds.end() &&
@@ -278,14 +283,14 @@ bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
 
 /// Omits the offsets of deleted topics. The result is the same as if they had been committed just before the deletion.
 /// A topic gets an id only if all its offsets have one.
-protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit) const {
+protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit, bool includesUndecided) const {
   protocol::OffsetCommitRequest request;
   commit.isUndecided = false;
   for (const auto& [partition, offset] : commit.offsets) {
     const auto found = commit.topicIds.find(partition);
     const bool hasId = found != commit.topicIds.end();
-    const OffsetValidity validity =
-        hasId ? hooks_.validity(partition, offset.offset, found->second) : OffsetValidity::Valid;
+    OffsetValidity validity = hasId ? hooks_.validity(partition, offset.offset, found->second) : OffsetValidity::Valid;
+    if (validity == OffsetValidity::Undecided && includesUndecided) validity = OffsetValidity::Valid;
     if (validity == OffsetValidity::Undecided) commit.isUndecided = true;
     if (validity == OffsetValidity::Unknown) commit.isIncomplete = true;
     if (validity != OffsetValidity::Valid) continue;
@@ -300,6 +305,26 @@ protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit) const
     entry.committedMetadata = offset.metadata;
   }
   return request;
+}
+
+/// If a topic's check takes too long, the coordinator decides, by the id under which the offsets were read.
+protocol::OffsetCommitRequest OffsetCommits::requestFor(client::NodeId node, Commit& commit) const {
+  if (commit.awaitsCheck && commit.awaitsCheckUntil <= clock_.now()) {
+    const auto version = network_.version(node, protocol::ApiKey::OffsetCommit);
+    const bool checksIds =
+        version && *version && **version > protocol::versions::offset_commit_request::topics::kName.last;
+    auto request = commitRequest(commit, /*includesUndecided=*/true);
+    if (checksIds && hasAllTopicIds(request)) return request;
+  }
+  return commitRequest(commit, /*includesUndecided=*/false);
+}
+
+void OffsetCommits::finishOrAwaitCheck(const CommitPtr& commit) {
+  commit->awaitsCheck = commit->isUndecided && clock_.now() < commit->awaitsCheckUntil && !*commit->abandoned;
+  if (commit->awaitsCheck)
+    commits_.push_front(commit);  // later commits were blocked, so order is preserved
+  else
+    finish(*commit, partialCommitError(*commit));
 }
 
 void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
@@ -336,9 +361,9 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
     finish(commit, error);
     return;
   }
-  auto request = commitRequest(commit);
+  auto request = requestFor(node, commit);
   if (request.topics.empty()) {
-    finish(commit, partialCommitError(commit));
+    finishOrAwaitCheck(pending);
     return;
   }
   request.groupId = settings_.groupId;
@@ -351,9 +376,7 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
   client::CallOptions options;
   options.timeout = settings_.requestTimeout;
   // With ids, the broker refuses the offsets of a deleted topic even if our metadata does not show the new one yet.
-  if (std::any_of(request.topics.begin(), request.topics.end(),
-                  [](const auto& topic) { return topic.topicId.isZero(); }))
-    options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
+  if (!hasAllTopicIds(request)) options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
   KLAMM_CHECK(!blockingCommit_ || *blockingCommit_->abandoned);  // its retry would overwrite this commit
   if (commit.untilDeadline) blockingCommit_ = pending;
   const std::int32_t generation = request.generationIdOrMemberEpoch;
@@ -379,7 +402,7 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   if (reaction == Reaction::FindCoordinator || client::isAuthenticationFailure(error)) coordinator_.markUnknown(node);
   if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
-    finish(*commit, partialCommitError(*commit));
+    finishOrAwaitCheck(commit);
   else
     onCommitRefused(commit, generation, error, reaction);
   hooks_.changed();

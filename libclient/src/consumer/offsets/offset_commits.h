@@ -72,6 +72,7 @@ class OffsetCommits {
     Committer committer = Committer::Standalone;
     bool isIncomplete = false;  ///< release() has removed offsets, so the commit fails even if the rest is stored
     bool isUndecided = false;   ///< the request lacks offsets whose topic is being checked
+    bool awaitsCheck = false;   ///< all other offsets are stored
     TimePoint deadline = {};
     TimePoint awaitsCheckUntil = {};
     /// Set when the caller stops waiting. The commit is then neither sent nor retried.
@@ -126,7 +127,9 @@ class OffsetCommits {
   /// Fails the commits that must not wait for a coordinator. Returns when to check again.
   [[nodiscard]] TimePoint failWithoutCoordinator(TimePoint now);
   [[nodiscard]] bool awaitsCheck(Commit& commit, TimePoint now) const;
-  [[nodiscard]] protocol::OffsetCommitRequest commitRequest(Commit& commit) const;
+  [[nodiscard]] protocol::OffsetCommitRequest commitRequest(Commit& commit, bool includesUndecided) const;
+  [[nodiscard]] protocol::OffsetCommitRequest requestFor(client::NodeId node, Commit& commit) const;
+  void finishOrAwaitCheck(const CommitPtr& commit);
   void sendCommit(client::NodeId node, const CommitPtr& commit);
   void onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                         Result<protocol::OffsetCommitResponse> response);
