@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <klamm/consumer.h>
 
+#include <cstdlib>
 #include <iterator>
 
 #include "consumer_fixture.h"
@@ -70,6 +71,20 @@ TEST_F(ConsumerLifetime, ADestructorThatRunsDuringUnwindingCommitsNothing) {
   EXPECT_TRUE(wasLost);
   EXPECT_TRUE(fixture.broker.commits.empty());
   EXPECT_TRUE(fixture.broker.left);
+}
+
+TEST_F(ConsumerLifetime, AStaticConsumerDoesNotCommitRecordsThatExitMayHaveInterrupted) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto run = [this](bool isFinished) {
+    static auto& committed = fixture.broker.committed;
+    static_cast<void>(std::atexit([] { std::_Exit(committed[kT0].offset == 3 ? 3 : 0); }));
+    static std::optional<TextConsumer> consumer;
+    consumer.emplace(start(fixture));
+    if (isFinished) records = {};  // as a return from main does
+    std::exit(1);
+  };
+  EXPECT_EXIT(run(false), ::testing::ExitedWithCode(0), "");
+  EXPECT_EXIT(run(true), ::testing::ExitedWithCode(3), "");
 }
 
 TEST_F(ConsumerLifetime, AStoredRecordKeepsItsTopicAndHeadersAlive) {

@@ -2,6 +2,7 @@
 // The steps of closing. close() waits between them; after closeAsync(), poll() performs them.
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <exception>
 #include <memory>
@@ -60,6 +61,11 @@ class CloseSequence {
                 Reconciler& reconciler)
       : settings_(settings), shared_(shared), link_(link), commits_(commits), reconciler_(reconciler) {}
 
+  /// Counts a poll's result for as long as it exists.
+  void trackResult(detail::FetchedRecords& records) noexcept;
+  /// For the destructor of a static consumer. exit() does not unwind the stack, so if a result still exists, exit() has
+  /// interrupted its processing.
+  void abandonRecordsIfExiting() noexcept;
   /// Performs no step yet. A second call can only shorten the timeout, or abandon the records.
   [[nodiscard]] Error begin(const CloseOptions& options, bool hasUnfinishedRecords);
   /// Calls `callback` after the last step, or at once if that is past.
@@ -97,11 +103,14 @@ class CloseSequence {
   CommitSender& commits_;
   Reconciler& reconciler_;
   const int exceptionsAtStart_ = std::uncaught_exceptions();
+  /// The existing results share it.
+  const std::shared_ptr<std::atomic<detail::ReadState>> results_ = std::make_shared<std::atomic<detail::ReadState>>();
 
   Step step_ = Step::Open;
   GroupMembershipOperation operation_ = {};
   TimePoint deadline_ = kNever;
   TimePoint requestsEndAt_ = kNever;
+  bool watchesExit_ = false;
   bool abandonsRecords_ = false;
   bool blocks_ = false;                           ///< close() has been called
   bool isRunning_ = false;                        ///< run() is on the stack, and may have called the application

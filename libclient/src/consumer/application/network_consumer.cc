@@ -116,6 +116,7 @@ void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_
 }
 
 NetworkConsumer::~NetworkConsumer() {
+  closing_.abandonRecordsIfExiting();
   try {
     (void)close(kCloseTimeout);
   } catch (const std::exception& thrown) {  // from a listener or callback; close() still completed
@@ -463,7 +464,10 @@ Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const
     work = remainingWork(work.now);
   }
   if (work.commits) autoCommit_.commitIfDue(work.now);
-  return work.readsRecords ? collector_.collect(out, options) : Error();
+  if (!work.readsRecords) return {};
+  Error error = collector_.collect(out, options);
+  closing_.trackResult(out);
+  return error;
 }
 
 Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
@@ -680,7 +684,7 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
       if (state == nullptr)
         return Error(ErrorCode::IllegalState,
                      "you can only check the position for partitions assigned to this consumer");
-      if (state->phase == PartitionState::Phase::Fetching) {
+      if (state->phase == PartitionState::Phase::Fetching && !state->awaitsTopicCheck) {
         out = state->position.offset;
         return {};
       }
