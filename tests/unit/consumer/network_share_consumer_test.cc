@@ -84,19 +84,16 @@ TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldR
     poll();
     return call.request.shareAcquireMode == 1;
   };
-  EXPECT_TRUE(isStrict(100));  // without a backlog, nothing was withheld
-  respondToFetch(makeBatch({.count = 5}), {{0, 1, 1}});
-  EXPECT_EQ(poll(), "0 1");
-  poll();
-  EXPECT_TRUE(isStrict(100));
-  for (int second = 5; second <= 600; second += 5) {
+  EXPECT_TRUE(isStrict(0));
+  EXPECT_TRUE(isStrict(100));  // other workers may have used up the quota, so this one need not have had records
+  for (int second = 5; second <= 615; second += 5) {
     loop.advance(Millis(5000));
     assign({0});
     poll();
-    if (second <= 10)
+    if (second <= 25 && second != 15)
       ASSERT_TRUE(hasNoPendingRequest()) << "the quota is still used up";
     else
-      ASSERT_FALSE(isStrict(0)) << second;
+      ASSERT_FALSE(isStrict(second == 15 ? 100 : 0)) << second;
   }
   EXPECT_TRUE(isStrict(0));
 }

@@ -47,19 +47,6 @@ void addBatches(std::vector<OutcomeRange>& ranges, Partition& partition) {
   }
 }
 
-std::int64_t countAcquired(const protocol::ShareFetchResponse& response) noexcept {
-  std::int64_t count = 0;
-  for (const auto& topic : response.responses) {
-    for (const auto& data : topic.partitions) {
-      for (const auto& range : data.acquiredRecords) {
-        if (range.firstOffset >= 0 && range.firstOffset <= range.lastOffset)
-          count += 1 + std::min<std::int64_t>(range.lastOffset - range.firstOffset, INT32_MAX);
-      }
-    }
-  }
-  return count;
-}
-
 }  // namespace
 
 void ShareSession::assign(SharePartitions partitions, std::int32_t maxRecords) {
@@ -222,22 +209,21 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
     fetchRetryAt_ = now + settings_.backoff.after(failures_);
   } else {
     failures_ = 0;
-    const std::int64_t acquired = countAcquired(*response);
     readPartitions(*response, out);
     // The broker responds at once while a partition has an error.
     if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
-    if (inFlightGoal_ == Goal::Records) adaptToQuota(acquired, response->throttleTimeMs > 0, now);
+    if (inFlightGoal_ == Goal::Records) adaptToQuota(response->throttleTimeMs > 0 && out.acquired.empty(), now);
   }
   finishSent(out);
 }
 
 /// Apache Kafka uses up a delivery of the records that a throttle withholds. A strict limit would keep exceeding the
 /// quota, because each fetch brings its whole batch again. So wait until the broker has forgotten those fetches, which
-/// takes longer than its throttle, and then use Java's mode.
-void ShareSession::adaptToQuota(std::int64_t acquired, bool isThrottled, TimePoint now) noexcept {
-  const bool hadBacklog = std::exchange(wasLastFetchFull_, acquired >= maxRecords_);
-  if (settings_.acquireMode == AcquireMode::Unset && hadBacklog && isThrottled && acquired == 0) {
-    if (!withheldAt_) fetchRetryAt_ = now + kQuotaWindow;
+/// takes longer than its throttle, and then use Java's mode. That mode waits too, since redeliveries come in small
+/// parts.
+void ShareSession::adaptToQuota(bool mayBeWithheld, TimePoint now) noexcept {
+  if (settings_.acquireMode == AcquireMode::Unset && mayBeWithheld) {
+    fetchRetryAt_ = now + kQuotaWindow;
     withheldAt_ = now;
   }
   if (withheldAt_ && now - *withheldAt_ >= kThrottleMemory) withheldAt_.reset();

@@ -77,7 +77,7 @@ class ShareSession {
   /// Advances or ends the session. Returns the error of the whole request.
   template <class Response>
   [[nodiscard]] Error finishRequest(const Result<Response>& response, ShareResults& out);
-  void adaptToQuota(std::int64_t acquired, bool isThrottled, TimePoint now) noexcept;
+  void adaptToQuota(bool mayBeWithheld, TimePoint now) noexcept;
   void readPartitions(protocol::ShareFetchResponse& response, ShareResults& out);
   void readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
                      std::int32_t lockTimeoutMs, ShareResults& out);
@@ -101,7 +101,6 @@ class ShareSession {
   std::deque<Acknowledgements> queued_;
   std::multimap<SharePartitionId, Acknowledgements> sent_;  ///< in the request in flight
   std::uint32_t failures_ = 0;                              ///< in a row
-  bool wasLastFetchFull_ = false;
   std::optional<TimePoint> withheldAt_;  ///< when a throttle last withheld records, if that was recently
   TimePoint fetchRetryAt_ = {};
   TimePoint acknowledgeRetryAt_ = {};
