@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/process.h"
 #include "client/config/config_table.h"
+#include "consumer/common/scope_exit.h"
 #include "processing/forwarder.h"
 #include "processing/record_copier.h"
 #include "processing/topics.h"
@@ -39,6 +40,10 @@ bool isCausedByRebalance(const Error& commitError) noexcept {
          code == ErrorCode::StaleMemberEpoch;
 }
 
+Error forkedChildError() {
+  return {ErrorCode::IllegalState, "cannot use this parallel consumer in a forked child: create a new one there"};
+}
+
 }  // namespace
 
 Processor::Processor(Settings settings, std::unique_ptr<consumer::NetworkConsumer> consumer,
@@ -48,6 +53,12 @@ Processor::Processor(Settings settings, std::unique_ptr<consumer::NetworkConsume
       consumer_(std::move(consumer)),
       producer_(std::move(producer)),
       dispatcher_(std::make_shared<Dispatcher>(settings_.options, clock_, log_, [this] { wake(); })) {}
+
+void Processor::operator delete(Processor* processor, std::destroying_delete_t) {
+  if (!processor->owningProcess_.isCurrent() || processor->isRunning_) return;
+  processor->~Processor();
+  ::operator delete(processor);
+}
 
 void Processor::wake() noexcept {
   consumer_->wakeup();
@@ -63,8 +74,11 @@ std::unique_ptr<detail::TakenAttempt> Processor::take() { return takeAttempt(dis
 
 std::exception_ptr Processor::run(const std::vector<std::string>& topics, const Handler& handler) {
   const detail::CancellationGuard noCancel;
+  if (!owningProcess_.isCurrent()) return exceptionOf(forkedChildError());
   if (hasRun_.exchange(true))
     return exceptionOf({ErrorCode::IllegalState, "run() was already called: create a new ParallelConsumer"});
+  isRunning_ = true;
+  const consumer::ScopeExit ended([this] { isRunning_ = false; });
   // An exception skips the last commit, because the positions may have passed records that were never admitted.
   dispatcher_->runGuarded([&] {
     Error error = start(topics, handler);
@@ -329,6 +343,7 @@ void Processor::finish() {
 }
 
 Metrics Processor::metrics() const {
+  if (!owningProcess_.isCurrent()) throwError(forkedChildError());
   const SchedulerCounts counts = dispatcher_->counts();
   const std::pair<const char*, std::int64_t> values[] = {{"records-in-flight", counts.running},
                                                          {"records-buffered", counts.buffered},

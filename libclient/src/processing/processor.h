@@ -7,11 +7,13 @@
 #include <atomic>
 #include <exception>
 #include <memory>
+#include <new>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "base/process.h"
 #include "base/thread.h"
 #include "client/logging/stall_log.h"
 #include "consumer/application/network_consumer.h"
@@ -26,6 +28,8 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   /// `producer` is null if there are no retry or dead-letter topics.
   Processor(Settings settings, std::unique_ptr<consumer::NetworkConsumer> consumer,
             std::unique_ptr<detail::ProducerBackend> producer);
+  /// Does nothing in a forked child, or if exit() destroys a static consumer during run().
+  static void operator delete(Processor* processor, std::destroying_delete_t);
 
   std::exception_ptr run(const std::vector<std::string>& topics, const Handler& handler) override;
   void stop(std::optional<Millis> timeout) noexcept override;
@@ -59,6 +63,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   [[nodiscard]] TopicPartitions assigned();
 
   const Settings settings_;
+  const OwningProcess owningProcess_;
   const Clock& clock_ = systemClock();
   const Log log_;
   const std::unique_ptr<consumer::NetworkConsumer> consumer_;
@@ -66,6 +71,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   const std::shared_ptr<Dispatcher> dispatcher_;
   net::Wakeup wake_;  ///< for the waits outside poll()
   std::atomic<bool> hasRun_ = false;
+  std::atomic<bool> isRunning_ = false;
   std::atomic<std::int64_t> discardedBytes_ = 0;
   Stages stages_;
   std::set<std::string> missingTopics_;  ///< sources that did not exist, and the topics that wait for them

@@ -5,6 +5,8 @@
 #include <klamm/consumer.h>
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
@@ -81,6 +83,23 @@ TEST_F(ParallelRun, EachHopReplacesTheErrorHeadersAndGetsTheCurrentTime) {
   EXPECT_EQ(metric(consumer, "dead-letters-total"), 1);
   EXPECT_GE(metric(consumer, "rebalance-total"), 1);
   EXPECT_GE(metric(consumer, "record-send-total"), 3);
+}
+
+TEST_F(ParallelRun, AForkedChildCanDestroyTheRunningConsumer) {
+  std::optional<Parallel> consumer(std::in_place, config);
+  int status = -1;
+  consumer->run({"jobs"}, [&](const auto&) {
+    const pid_t child = ::fork();
+    if (child == 0) {
+      ::alarm(20);
+      consumer.reset();  // as exit() does with a static one
+      ::_exit(0);
+    }
+    ::waitpid(child, &status, 0);
+    consumer->stop();
+  });
+  EXPECT_EQ(status, 0);
+  EXPECT_EQ(committed(), 1);
 }
 
 TEST_F(ParallelRun, ARetryTopicIsReadFromItsStartWhateverTheResetPolicy) {
