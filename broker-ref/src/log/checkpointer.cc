@@ -9,7 +9,6 @@
 namespace klamm::broker::log {
 namespace {
 
-constexpr const char* kRecoveryPoints = "/recovery-point-offset-checkpoint";
 constexpr const char* kStartOffsets = "/log-start-offset-checkpoint";
 constexpr const char* kHighWatermarks = "/replication-offset-checkpoint";
 constexpr const char* kCleanerOffsets = "/cleaner-offset-checkpoint";
@@ -162,10 +161,11 @@ Checkpointer::Contents Checkpointer::collect(LogDirectory& directory) {
 void Checkpointer::collectOffsets(LogDirectory& directory, Contents& all) {
   OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks, cleanerOffsets, deletionOffsets, replacedOffsets;
   if (&directory == &directories_.metadata()) {
-    // Records past the high watermark may be truncated and replaced by unsynced ones.
-    const std::int64_t point = metadataLog_ != nullptr
-                                   ? std::min(metadataLog_->recoveryPoint(), metadataLog_->highWatermark())
-                                   : metadataOffsets_.recoveryPoint;
+    // Records past the high watermark may be truncated and replaced by unsynced ones. The high watermark is unknown
+    // until there is a leader, but the previous point was committed too. Without it, a lost log would go unnoticed.
+    std::int64_t& point = metadataOffsets_.recoveryPoint;
+    if (metadataLog_ != nullptr)
+      point = std::min(metadataLog_->recoveryPoint(), std::max(metadataLog_->highWatermark(), point));
     if (point > 0) recoveryPoints.add(kMetadataLogTopic, 0, point);
   }
   auto open = logs_.begin();  // both maps have the same order

@@ -31,7 +31,7 @@ class Checkpointer {
 
   /// Includes the metadata log's recovery point in later checkpoints.
   void setMetadataLog(const PartitionLog* log) noexcept { metadataLog_ = log; }
-  /// Returns the metadata log's offsets as they were at startup, even if that log is gone.
+  /// Returns the metadata log's checkpointed offsets, even if that log is gone.
   [[nodiscard]] CheckpointedOffsets metadataOffsets() const noexcept { return metadataOffsets_; }
 
   /// Marks the partition's entries as stale until the directory's next save.

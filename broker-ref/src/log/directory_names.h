@@ -1,5 +1,5 @@
 #pragma once
-// The names of partition directories in a log directory, and the clean shutdown marker.
+// The names of partition directories and files in a log directory, and the clean shutdown marker.
 
 #include <klamm/record.h>
 
@@ -9,6 +9,9 @@
 #include <string_view>
 
 namespace klamm::broker::log {
+
+/// The checkpoint of recovery points, as a suffix for the log directory's path.
+inline constexpr const char* kRecoveryPoints = "/recovery-point-offset-checkpoint";
 
 /// Parses a partition directory's name: "orders-0" -> {orders, 0}. Returns nullopt for other directories.
 [[nodiscard]] std::optional<TopicPartition> partitionOfDirectory(std::string_view name);

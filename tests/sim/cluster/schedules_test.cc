@@ -65,6 +65,19 @@ TEST_F(LostMetadata, AVoterWithoutItsLogVotesOnlyAfterItHasCopiedIt) {
   await("the topic is known", [&] { return controller().image->topic("orders") != nullptr; });
 }
 
+TEST_F(LostMetadata, AVoterNoticesTheLossEvenIfItLastRanWithoutALeader) {
+  cluster.network.isolate(forgetful);
+  for (int run = 0; run < 2; ++run) {
+    cluster.start(forgetful);
+    cluster.pass(6s);  // the checkpoints are written
+    EXPECT_FALSE(cluster.node(forgetful)->context().raft.core().abstains());
+    stop(forgetful);
+  }
+  cluster.network.heal();
+  ASSERT_TRUE(cluster.disk(forgetful).removeAll(directory));
+  expectNoElection();
+}
+
 TEST_F(LostMetadata, AVoterWithADamagedVoteHelpsToElectALeaderOnlyIfTheOperatorFollowsTheAdvice) {
   ASSERT_TRUE(cluster.disk(forgetful).replace(directory + "/quorum-state", asBytes(std::string_view("x"))));
   expectNoElection();
