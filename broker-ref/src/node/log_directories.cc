@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "config/node_config.h"
+#include "log/directory_names.h"
 
 namespace klamm::broker {
 
@@ -90,15 +91,15 @@ Status LogDirectories::checkMetadataPlace() const {
   if (partitions > 0)
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("the log directories hold {} partitions, but {} holds no metadata log for them: set "
-                            "metadata.log.dir to the directory of {}-0. {}. Nothing was changed",
+                            "metadata.log.dir to the directory of {}-0. {} instead. Nothing was changed",
                             partitions, expected.path, kMetadataPartition.topic, kAdviceToRejoin));
   // The lost log may have added voters. A second quorum with their cluster id could overwrite their logs.
   for (const log::LogDirectory& directory : logs->directories()) {
-    KLAMM_TRY_ASSIGN(const bool wasUsed, options_.disk.exists(directory.path + "/recovery-point-offset-checkpoint"));
+    KLAMM_TRY_ASSIGN(const bool wasUsed, options_.disk.exists(directory.path + log::kRecoveryPoints));
     if (wasUsed)
       return fail(ErrorCode::InvalidConfig,
-                  fmt::format("this node has run before, but {} holds no metadata log: restore it from a backup. {}. "
-                              "Nothing was changed",
+                  fmt::format("this node has run before, but {} holds no metadata log. {}. If there is no other "
+                              "controller, restore the log from a backup. Nothing was changed",
                               expected.path, kAdviceToRejoin));
   }
   return {};

@@ -16,7 +16,7 @@ namespace klamm::broker {
 /// For a controller that has lost its metadata log, and whose settings name no other voter.
 inline constexpr const char* kAdviceToRejoin =
     "If the cluster has other controllers, list them in controller.quorum.bootstrap.servers and unset "
-    "controller.quorum.voters instead";
+    "controller.quorum.voters";
 
 inline const TopicPartition kMetadataPartition{"__cluster_metadata", 0};
 

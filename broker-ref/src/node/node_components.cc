@@ -82,8 +82,8 @@ Status NodeComponents::openMetadata() {
   if (quorum.isSoleVoter() && metadata->end().offset == 0 && (settings.wasUsed || wouldStartOver)) {
     return klamm::fail(
         ErrorCode::KafkaStorageError,
-        fmt::format("the metadata log in {} is empty, but this node has run before: restore it from a backup. {}. "
-                    "Nothing was changed",
+        fmt::format("the metadata log in {} is empty, but this node has run before. {}. If no other controller "
+                    "has the log, restore it from a backup. Nothing was changed",
                     settings.directory, kAdviceToRejoin));
   }
   // Not earlier: a rejected start must keep the old recovery point, so that the next one is rejected too.
