@@ -117,9 +117,17 @@ namespace {
   return fmt::format("{}:{}", listeners.substr(0, listeners.size() - 2), port);
 }
 
+/// Resolves "..", because the working directory may be removed. Keeps later links, which may be switched to new keys.
+[[nodiscard]] std::string absolutePath(std::string_view given) {
+  if (given.empty() || given.starts_with('/')) return std::string(given);
+  std::filesystem::path path;
+  for (const auto& part : std::filesystem::absolute(given))
+    path = part == ".." ? std::filesystem::weakly_canonical(path / part) : path / part;
+  return path;
+}
+
 [[nodiscard]] std::string absoluteDirectory(const std::string& directory) {
-  if (directory.empty() || directory.starts_with('/')) return directory;
-  std::string path = std::filesystem::absolute(directory);
+  std::string path = absolutePath(directory);
   if (path.find(',') != std::string::npos)  // log.dirs would split it in two
     throwError(Error(ErrorCode::InvalidConfig, fmt::format("cannot keep data in {}: the path contains a comma", path)));
   return path;
@@ -130,17 +138,14 @@ void makePathsAbsolute(EmbeddedOptions& options) {
   options.dataDirectory = absoluteDirectory(options.dataDirectory);
   const auto expanded = config::makeExpanded({options.config.begin(), options.config.end()});
   if (!expanded) throwError(expanded.error());
-  const auto resolve = [&](const char* key, const std::vector<std::string>& given) {
-    std::vector<std::string> paths = given;
-    for (std::string& path : paths) path = absoluteDirectory(path);
-    if (paths != given) options.config[key] = fmt::format("{}", fmt::join(paths, ","));
-  };
-  resolve("log.dirs", expanded->list("log.dirs"));
-  resolve("metadata.log.dir", {std::string(expanded->text("metadata.log.dir"))});
+  std::vector<std::string> paths = expanded->list("log.dirs");
+  for (std::string& path : paths) path = absoluteDirectory(path);
+  if (paths != expanded->list("log.dirs")) options.config["log.dirs"] = fmt::format("{}", fmt::join(paths, ","));
+  const std::string metadata = absolutePath(expanded->text("metadata.log.dir"));
+  if (metadata != expanded->text("metadata.log.dir")) options.config["metadata.log.dir"] = metadata;
   for (auto& [key, value] : options.config) {
     const std::string_view path = trimmed(value);
-    if (key.ends_with("store.location") && !path.empty() && !path.starts_with("${"))
-      value = std::filesystem::absolute(path);
+    if (key.ends_with("store.location") && !path.starts_with("${")) value = absolutePath(path);
   }
 }
 

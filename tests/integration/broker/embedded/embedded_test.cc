@@ -204,6 +204,24 @@ TEST_F(EmbeddedTest, RelativeDirectoriesDoNotFollowTheWorkingDirectory) {
   std::filesystem::current_path(before);
 }
 
+TEST_F(EmbeddedTest, ARelativeDirectoryOutlivesTheWorkingDirectory) {
+  const auto before = std::filesystem::current_path();
+  std::filesystem::create_directories(directory_ + "/work");
+  std::filesystem::current_path(directory_ + "/work");
+  Embedded broker = Embedded::start({.dataDirectory = "../data"});
+  std::filesystem::current_path(before);
+  std::filesystem::remove(directory_ + "/work");
+  broker.produce("orders", {"tea"});
+  broker.restart();
+  EXPECT_EQ(broker.values("orders"), Values{"tea"});
+  EXPECT_FALSE(std::filesystem::exists(directory_ + "/work"));
+}
+
+TEST_F(EmbeddedTest, RejectsAnAbsoluteDirectoryWithAComma) {
+  EXPECT_NE(refusal({.dataDirectory = directory_ + "/a," + directory_ + "/b"}).find("contains a comma"),
+            std::string::npos);
+}
+
 TEST_F(EmbeddedTest, RejectsADirectoryThatIsInUse) {
   const Embedded broker = Embedded::start({.dataDirectory = directory_});
   EXPECT_NE(refusal({.dataDirectory = directory_}).find(directory_), std::string::npos);
