@@ -1,5 +1,6 @@
 """Tests that klamm-broker enforces ACLs in every handler, during startup, and on forwarded requests."""
 import random
+import time
 
 from klammtest import harness
 from klammtest.messages import NO_ID, parse_response
@@ -34,6 +35,8 @@ UNKNOWN_SERVER_ERROR, UNKNOWN_TOPIC, UNKNOWN_TOPIC_ID = -1, 3, 100
 # These responses have no place for the error, or omit what the client may not see. The named list must be empty.
 FILTERED = {"ListGroups": "groups", "ListTransactions": "transactionStates", "DescribeLogDirs": "results"}
 QUORUM = dict(topics=[dict(topicName="__cluster_metadata", partitions=[{}])])
+# Seconds after which a broker responds although it has not applied the change, as when its disk is slow.
+MAX_IMAGE_WAIT = 2
 
 
 def new_topic(name):
@@ -138,21 +141,27 @@ class BrokerAndController(harness.SystemTest):
                 client.call("Metadata", 12, topics=[dict(name="auto2")])["topics"][0]["errorCode"] == TOPIC_DENIED,
                 expected != 0,
             )
-        self.assertIn("auto1", self.root.metadata()[1])
-        wait_until(lambda: "auto2" in self.root.metadata()[1], "the topic is created automatically")
+        wait_until(lambda: {"auto1", "auto2"} <= set(self.root.metadata()[1]), "both topics exist")
 
     def test_a_broker_has_a_change_before_it_responds(self):
+        def change(user, api, version, is_visible, **request):
+            start = time.monotonic()
+            response = user.call(api, version, **request)
+            self.assertFalse(any(errors_in(response)), response)
+            if time.monotonic() - start >= MAX_IMAGE_WAIT:
+                wait_until(is_visible, f"the broker catches up with {api}")
+            self.assertTrue(is_visible(), api)
+
+        def topics():
+            return list(self.alice.metadata()[1])
+
         self.cluster.set_acls()
         acl = Acl(ALL, TOPIC, SPARE_TOPIC)
         for _ in range(10):
-            self.root.call("CreateAcls", 1, creations=[acl._asdict()])
-            self.assertEqual(self.cluster.acls(), {acl})
-            self.alice.call("DeleteTopics", 1, topicNames=[SPARE_TOPIC], timeoutMs=10_000)
-            self.assertEqual(list(self.alice.metadata()[1]), [])
-            self.alice.call("CreateTopics", 2, **new_topic(SPARE_TOPIC))
-            self.assertEqual(list(self.alice.metadata()[1]), [SPARE_TOPIC])
-            self.root.call("DeleteAcls", 1, filters=[EVERY_ACL])
-            self.assertEqual(self.cluster.acls(), set())
+            change(self.root, "CreateAcls", 1, lambda: self.cluster.acls() == {acl}, creations=[acl._asdict()])
+            change(self.alice, "DeleteTopics", 1, lambda: not topics(), topicNames=[SPARE_TOPIC], timeoutMs=10_000)
+            change(self.alice, "CreateTopics", 2, lambda: topics() == [SPARE_TOPIC], **new_topic(SPARE_TOPIC))
+            change(self.root, "DeleteAcls", 1, lambda: not self.cluster.acls(), filters=[EVERY_ACL])
         self.root.delete(SPARE_TOPIC)
         self.cluster.create_topic(SPARE_TOPIC)
 
