@@ -84,8 +84,18 @@ TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldR
     poll();
     return call.request.shareAcquireMode == 1;
   };
-  EXPECT_TRUE(isStrict(0));
-  EXPECT_TRUE(isStrict(100));  // other workers may have used up the quota, so this one need not have had records
+  EXPECT_TRUE(isStrict(100));
+  for (int second = 5; second <= 15; second += 5) {
+    ASSERT_TRUE(hasNoPendingRequest()) << "other workers have used up the quota";
+    loop.advance(Millis(5000));
+    assign({0});
+    poll();
+  }
+  ASSERT_TRUE(isStrict(0)) << "without a backlog, the limit has cost nothing";
+  respondToFetch(makeBatch({.count = 5}), {{0, 0, 1}});
+  EXPECT_EQ(poll(), "0");
+  poll();
+  EXPECT_TRUE(isStrict(100));
   for (int second = 5; second <= 615; second += 5) {
     loop.advance(Millis(5000));
     assign({0});

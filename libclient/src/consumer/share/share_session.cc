@@ -212,7 +212,7 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
     readPartitions(*response, out);
     // The broker responds at once while a partition has an error.
     if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
-    if (inFlightGoal_ == Goal::Records) adaptToQuota(response->throttleTimeMs > 0 && out.acquired.empty(), now);
+    if (inFlightGoal_ == Goal::Records) adaptToQuota(!out.acquired.empty(), response->throttleTimeMs > 0, now);
   }
   finishSent(out);
 }
@@ -220,11 +220,13 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
 /// Apache Kafka uses up a delivery of the records that a throttle withholds. A strict limit would keep exceeding the
 /// quota, because each fetch brings its whole batch again. So wait until the broker has forgotten those fetches, which
 /// takes longer than its throttle, and then use Java's mode. That mode waits too, since redeliveries come in small
-/// parts.
-void ShareSession::adaptToQuota(bool mayBeWithheld, TimePoint now) noexcept {
-  if (settings_.acquireMode == AcquireMode::Unset && mayBeWithheld) {
+/// parts. An idle worker only waits: others have used up its quota, and its jobs may be too slow for whole batches.
+void ShareSession::adaptToQuota(bool hasRecords, bool isThrottled, TimePoint now) noexcept {
+  if (hasRecords || !isThrottled) {
+    isIdle_ = !hasRecords;
+  } else if (settings_.acquireMode == AcquireMode::Unset) {
     fetchRetryAt_ = now + kQuotaWindow;
-    withheldAt_ = now;
+    if (!isIdle_) withheldAt_ = now;
   }
   if (withheldAt_ && now - *withheldAt_ >= kThrottleMemory) withheldAt_.reset();
 }
