@@ -40,7 +40,7 @@ class FakeMetadata final : public client::Metadata {
     topic->error = error;
     topic->isInternal = name.rfind("__", 0) == 0;
     for (int i = 0; i < partitions; ++i)
-      topic->partitions.push_back({.partition = i, .leader = 1, .leaderEpoch = epoch});
+      topic->partitions.push_back({.partition = i, .leader = leader_, .leaderEpoch = epoch});
     next->topics[name] = topic;
     std::erase_if(next->namesById, [&](const auto& entry) { return entry.second == name; });
     if (!topicId_.isZero()) next->namesById[topicId_] = name;
@@ -66,6 +66,7 @@ class FakeMetadata final : public client::Metadata {
 
   Uuid topicId_;                   ///< for the next setTopic()
   std::string clusterId_ = "one";  ///< for the next setTopic()
+  client::NodeId leader_ = 1;      ///< for the next setTopic()
   bool hasAllTopics_ = true;       ///< for the next setTopic()
   std::vector<std::string> topics_;
   std::vector<Uuid> ids_;

@@ -405,6 +405,19 @@ TEST(NewTopicId, ThatCannotBeCheckedHoldsUpNoOtherTopicAndIsLeftToTheCoordinator
   }
 }
 
+TEST(RecreatedTopic, AnIdlePartitionWithoutALeaderHoldsUpNoCommit) {
+  UnconfirmedIdFixture fixture(/*hasReadBatch=*/false, /*partitions=*/2);
+  auto check = fixture.network.find<protocol::FetchRequest>();
+  fixture.metadata.leader_ = -1;
+  fixture.showTopic({9, 9}, 2);
+  check.respond({});
+  bool hasSucceeded = false;
+  ASSERT_FALSE(fixture.backend->commitWithRetries({}, {}, [&](const Error& error) { hasSucceeded = !error; }));
+  fixture.poll();
+  EXPECT_TRUE(hasSucceeded);
+  EXPECT_TRUE(fixture.broker.commits.empty());
+}
+
 TEST(RecreatedTopic, APartitionThatIsGoneGetsNoCommitAndHoldsUpNone) {
   UnconfirmedIdFixture fixture(/*hasReadBatch=*/true, /*partitions=*/1);
   EXPECT_FALSE(fixture.backend->commitSync({}, {}));

@@ -39,8 +39,9 @@ namespace klamm::consumer {
 /// A member's commit is sent with its current generation or epoch. It must not overwrite the offset of a partition's
 /// next owner, so it is never sent or retried for a partition that the member has given up since the call.
 ///
-/// No offset is sent while its topic's new id is being checked. A retriable commit waits for the result. Any other
-/// commit stores its remaining offsets and then fails. It also fails if an attempt to find the coordinator fails.
+/// While a topic's new id is being checked, a commit stores only the other offsets. A retriable commit then waits for
+/// the result; in a rebalance, it leaves the decision to the coordinator after a request timeout. Any other commit
+/// fails, as it does if an attempt to find the coordinator fails.
 ///
 /// Threading: the I/O thread; callbacks run there.
 class OffsetCommits {

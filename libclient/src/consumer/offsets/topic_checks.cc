@@ -27,6 +27,11 @@ const client::PartitionMetadata* partitionToFetch(const client::ClusterSnapshot&
   return other == topic->partitions.end() ? nullptr : &*other;
 }
 
+bool isOffline(const client::ClusterSnapshot& cluster, const TopicPartition& name) {
+  const client::PartitionMetadata* partition = cluster.partition(name.topic, name.partition);
+  return partition != nullptr && partition->leader < 0;
+}
+
 /// Asks for one partition only, because a broker exceeds the size limit only for the first batch of a response.
 protocol::FetchRequest requestForLastBatch(const PartitionState& state, const client::PartitionMetadata& from) {
   protocol::FetchRequest request;
@@ -113,12 +118,18 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
   if (!std::exchange(hasChecks_, false)) return wakeAt;
   std::vector<Check> checks;
   bool isLeaderMissing = false;
+  bool hasDecided = false;
   {
     const MutexLock lock(shared_.mutex);
     for (PartitionState* marked : shared_.subscriptions.partitions().marked()) {
       if (!marked->awaitsTopicCheck) continue;
       PartitionState& state = *marked;
       const TopicPartition& partition = *state.name;
+      if (!state.log.lastBatch && isOffline(cluster, partition)) {
+        startAgain(shared_.subscriptions, state, "no batch was read, and there is no leader to ask");
+        hasDecided = true;
+        continue;
+      }
       hasChecks_ = true;
       if (state.retryAt > now) wakeAt = std::min(wakeAt, state.retryAt);
       if (state.isLookingUp || state.retryAt > now) continue;
@@ -138,6 +149,7 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
   }
   if (isLeaderMissing) metadata_.requestUpdate("a leader is not known");
   for (Check& check : checks) send(std::make_shared<Check>(std::move(check)));
+  if (hasDecided) changed_();
   return wakeAt;
 }
 

@@ -25,8 +25,8 @@ namespace klamm::consumer {
 /// stays if the batch has the same offset and CRC. In every other case the partition starts again, because repeating
 /// records is safer than skipping them.
 ///
-/// Metadata alone never drops a position, because a lagging broker may report the id of an earlier topic. Even if there
-/// is no batch to compare, a leader must first accept the id in a Fetch.
+/// A lagging broker may report the id of an earlier topic. So even if there is no batch to compare, a leader must first
+/// accept the id in a Fetch. If there is no leader either, the partition starts again, so that it holds up no commit.
 ///
 /// A check needs no permission from the application, whose commit may be waiting for it.
 /// Threading: the I/O thread.

@@ -72,7 +72,7 @@ struct PartitionState {
   /// seek.
   Uuid readFrom = {};
   LogIdentity log = {};           ///< the log that was last read; it survives a seek
-  bool awaitsTopicCheck = false;  ///< the topic has a new id, so nothing is fetched or committed; see TopicChecks
+  bool awaitsTopicCheck = false;  ///< the topic has a new id, so fetches and commits wait; see TopicChecks
   /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
   /// this one returns.
   std::optional<SavedPosition> beforeIdChange = {};
