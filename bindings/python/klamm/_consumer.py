@@ -256,6 +256,8 @@ class ConsumerBackend(Backend):
         """A listener finishes nothing: it runs only after a poll has finished the records, or after a rewind."""
         checked = None if offsets is None else _arguments.offsets("offsets", offsets)
         seconds("timeout", timeout)
+        if not self._listeners.is_caller():
+            self.reader.raise_for_cancelled_poll()
         self.reader.finish(checked)
         if checked is None and self.cursor.taken:
             checked = self.positions()

@@ -200,9 +200,18 @@ class Reader:
             cancellation = error
         finally:
             self._thread = None
-        # The next poll may start meanwhile. The wait has a limit, because the listener may need a cancelled task.
-        await self._backend.driver.until(self._may_end_poll, EXIT_TIMEOUT)
-        raise cancellation
+        try:
+            # The next poll may start meanwhile. The wait has a limit, because the listener may need a cancelled task.
+            await self._backend.driver.until(self._may_end_poll, EXIT_TIMEOUT)
+            raise cancellation
+        finally:
+            del cancellation  # its traceback refers to this frame
+
+    def raise_for_cancelled_poll(self) -> None:
+        """Raises a listener's exception if no poll is left to do so. That listener may have failed to write a batch."""
+        backend, listeners = self._backend, self.listeners
+        if self._thread is None and listeners.is_idle() and not (backend.blocks or backend.is_closing):
+            listeners.raise_exception()
 
     def _may_end_poll(self) -> bool:
         """As in Java, the code after a poll never runs during a listener. Both may write and commit one batch."""

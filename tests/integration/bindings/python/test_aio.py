@@ -230,6 +230,22 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending, short_g
     assert committed() == (4 if ending == "rebalance" else 3)
 
 
+async def test_a_commit_raises_the_listeners_exception_that_a_cancelled_poll_could_not(member):
+    async def on_partitions_assigned(partitions):
+        poll.cancel()
+        await asyncio.sleep(0.05)
+        raise OSError("the database is down")
+
+    async with aio.Consumer(member) as consumer:
+        consumer.subscribe(["t"], on_partitions_assigned=on_partitions_assigned)
+        poll = asyncio.create_task(consumer.poll())
+        with pytest.raises(asyncio.CancelledError):
+            await poll
+        with pytest.raises(OSError, match="the database is down"):
+            await consumer.commit({("t", 0): 1})
+        assert await consumer.committed([("t", 0)]) == {}
+
+
 async def test_a_new_poll_may_start_while_a_cancelled_one_waits_for_its_listener(member):
     async def on_partitions_assigned(partitions):
         started.set()
