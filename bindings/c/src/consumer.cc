@@ -86,7 +86,10 @@ int32_t klamm_consumer_new(const klamm_config_t* config, klamm_consumer_t** cons
 }
 
 void klamm_consumer_free(klamm_consumer_t* consumer) {
-  if (c::isA(consumer) && consumer->callbackDepth == 0) delete consumer;
+  if (!c::isA(consumer) || consumer->callbackDepth != 0) return;
+  // Unlike the destructor, this also commits in an exit handler.
+  static_cast<void>(klamm_consumer_close(consumer, KLAMM_DEFAULT_TIMEOUT, nullptr));
+  delete consumer;
 }
 
 int32_t klamm_consumer_subscribe(klamm_consumer_t* consumer, const char* const* topics, size_t count,

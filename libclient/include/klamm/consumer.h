@@ -78,7 +78,7 @@ class Consumer {
   /// Closes this consumer as the destructor does, then takes over `other`.
   Consumer& operator=(Consumer&& other) noexcept;
 
-  /// Calls close() with the default timeout. Never throws.
+  /// Calls close() with the default timeout, but commits nothing during an exception or exit(). Never throws.
   ~Consumer() = default;
 
   /// Subscribes to topics as a group member. Replaces any previous subscription. An empty list unsubscribes.

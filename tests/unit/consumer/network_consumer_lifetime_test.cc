@@ -73,14 +73,15 @@ TEST_F(ConsumerLifetime, ADestructorThatRunsDuringUnwindingCommitsNothing) {
   EXPECT_TRUE(fixture.broker.left);
 }
 
-TEST_F(ConsumerLifetime, AStaticConsumerDoesNotCommitRecordsThatExitMayHaveInterrupted) {
+TEST_F(ConsumerLifetime, AStaticConsumerCommitsAtExitOnlyIfItIsClosed) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  const auto run = [this](bool isFinished) {
+  const auto run = [this](bool closes) {
     static auto& committed = fixture.broker.committed;
     static_cast<void>(std::atexit([] { std::_Exit(committed[kT0].offset == 3 ? 3 : 0); }));
     static std::optional<TextConsumer> consumer;
+    if (closes) static_cast<void>(std::atexit([] { consumer->close(); }));
     consumer.emplace(start(fixture));
-    if (isFinished) records = {};  // as a return from main does
+    records = {};  // the application may still be working on copies
     std::exit(1);
   };
   EXPECT_EXIT(run(false), ::testing::ExitedWithCode(0), "");

@@ -50,7 +50,7 @@ struct FetchedRecords {
   std::vector<RecordRun> runs = {};
   std::vector<std::shared_ptr<const void>> owners = {};  ///< each keeps a run's bytes and its partition's name alive
   std::size_t count = 0;
-  std::shared_ptr<std::atomic<ReadState>> readState = {};  ///< lets the consumer track this result; may be null
+  std::shared_ptr<std::atomic<ReadState>> readState = {};  ///< null unless PollOptions::isAsync
 };
 
 class Interruptible;

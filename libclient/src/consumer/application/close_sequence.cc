@@ -15,20 +15,18 @@ namespace {
 
 constexpr std::int64_t kMaxExitHandlers = 1000;  ///< they cannot be removed
 std::atomic<std::int64_t> exitHandlers = 0;
-std::atomic<bool> isExiting = false;
+thread_local bool isExiting = false;  ///< other threads may still end their work in good order
 
 }  // namespace
 
-void CloseSequence::trackResult(detail::FetchedRecords& records) noexcept {
-  if (records.count == 0 || records.readState) return;  // UnfinishedRecords tracks those of asyncPoll()
-  records.readState = results_;
-  if (std::exchange(watchesExit_, true)) return;
+void CloseSequence::watchExit() noexcept {
+  if (isExiting || std::exchange(watchesExit_, true)) return;
   // A handler runs before the destructors of only those static objects that already exist, so each consumer adds one.
   if (++exitHandlers <= kMaxExitHandlers) static_cast<void>(std::atexit([] { isExiting = true; }));
 }
 
 void CloseSequence::abandonRecordsIfExiting() noexcept {
-  if (isExiting && results_.use_count() > 1 && !hasBegun()) abandonsRecords_ = true;
+  if (isExiting && watchesExit_ && !hasBegun()) abandonsRecords_ = true;
 }
 
 Error CloseSequence::begin(const CloseOptions& options, bool hasUnfinishedRecords) {

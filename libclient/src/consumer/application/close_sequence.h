@@ -2,7 +2,6 @@
 // The steps of closing. close() waits between them; after closeAsync(), poll() performs them.
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <exception>
 #include <memory>
@@ -61,10 +60,9 @@ class CloseSequence {
                 Reconciler& reconciler)
       : settings_(settings), shared_(shared), link_(link), commits_(commits), reconciler_(reconciler) {}
 
-  /// Counts a poll's result for as long as it exists.
-  void trackResult(detail::FetchedRecords& records) noexcept;
-  /// For the destructor of a static consumer. exit() does not unwind the stack, so if a result still exists, exit() has
-  /// interrupted its processing.
+  /// Call when a poll returns records. In the constructor, it would be too early.
+  void watchExit() noexcept;
+  /// For the destructor. exit() may have interrupted the processing of records, and Java commits nothing then either.
   void abandonRecordsIfExiting() noexcept;
   /// Performs no step yet. A second call can only shorten the timeout, or abandon the records.
   [[nodiscard]] Error begin(const CloseOptions& options, bool hasUnfinishedRecords);
@@ -103,8 +101,6 @@ class CloseSequence {
   CommitSender& commits_;
   Reconciler& reconciler_;
   const int exceptionsAtStart_ = std::uncaught_exceptions();
-  /// The existing results share it.
-  const std::shared_ptr<std::atomic<detail::ReadState>> results_ = std::make_shared<std::atomic<detail::ReadState>>();
 
   Step step_ = Step::Open;
   GroupMembershipOperation operation_ = {};

@@ -466,7 +466,7 @@ Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const
   if (work.commits) autoCommit_.commitIfDue(work.now);
   if (!work.readsRecords) return {};
   Error error = collector_.collect(out, options);
-  closing_.trackResult(out);
+  if (out.count > 0) closing_.watchExit();
   return error;
 }
 
