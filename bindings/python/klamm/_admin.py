@@ -46,7 +46,8 @@ class Request:
             await driver.until(call.is_done)
         finally:
             backend.awaited.discard(call)
-            driver.wake()
+            if backend.is_closing:
+                driver.wake_soon()
         return call.outcome()[1]
 
     async def run(self, *outputs: object) -> None:

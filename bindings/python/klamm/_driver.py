@@ -18,6 +18,7 @@ import select
 import sys
 import threading
 import time
+import weakref
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeAlias, TypeVar, TypeVarTuple
 
@@ -143,6 +144,9 @@ class Driver:
         self._mail = self.pipe.ends[0]
         self._calls: set[Call] = set()  # the library points to these, even if their callers were interrupted
         self._sleepers: dict[Callable[[], None], Condition] = {}
+        self._is_wake_due = False
+        self._watched: weakref.WeakSet[concurrent.futures.Future[Any]] = weakref.WeakSet()
+        self.alarms: dict[Callable[[], object], float] = {}  # any blocking wait calls these once their time has come
         self._wakeups = Pipe()
         self._blocked: set[_BlockedThread] = set()
         self._poller: _BlockedThread | None = None  # the last thread that began to poll
@@ -199,6 +203,19 @@ class Driver:
             if condition():
                 wake()
 
+    def wake_soon(self) -> None:
+        """Like wake(), but all calls in one turn of the loop share one pass over the waiters."""
+        if self.blocks or not self.loop or self.loop.is_closed():
+            self.wake()
+            return
+        self._is_wake_due = True
+        self.loop.call_soon(self._wake_if_due)
+
+    def _wake_if_due(self) -> None:
+        if self._is_wake_due:
+            self._is_wake_due = False
+            self.wake()
+
     def watch(self, future: concurrent.futures.Future[Any]) -> None:
         """Calls wake() when another thread has finished the future."""
 
@@ -206,9 +223,11 @@ class Driver:
             if self.blocks:
                 self.wake()
             elif loop := self.loop:
-                _clock.call_from_thread(loop, self.wake)
+                _clock.call_from_thread(loop, self.wake_soon)
 
-        future.add_done_callback(on_done)
+        if future not in self._watched:
+            future.add_done_callback(on_done)
+            self._watched.add(future)
 
     def attach(self) -> asyncio.AbstractEventLoop:
         """Lets the running loop watch the descriptors."""
@@ -239,6 +258,7 @@ class Driver:
             self._sleepers[thread.wake] = condition
             self._blocked.add(thread)
             while True:
+                self._run_alarms()
                 is_free = self.mailbox.dispatch(False)
                 left = deadline - monotonic()
                 if condition() or left <= 0:
@@ -263,6 +283,11 @@ class Driver:
             self._blocked.discard(thread)
             self._sleepers.pop(thread.wake, None)
             self._wake_next_poller()
+
+    def _run_alarms(self) -> None:
+        for alarm, due in self.alarms.copy().items():
+            if monotonic() >= due and self.alarms.pop(alarm, None) is not None:
+                alarm()
 
     def _poll(self, seconds: float, *descriptors: int | None) -> set[int]:
         """Waits for a result, a wakeup or one of the descriptors. Returns those that are readable."""

@@ -6,6 +6,7 @@ import contextlib
 import contextvars
 import copy
 import dataclasses
+import functools
 import math
 import operator
 from collections.abc import Awaitable, Callable
@@ -64,6 +65,7 @@ class ProducerBackend(Backend):
         self._transaction = 0  # counts commits and aborts
         self._in_transaction = False
         self.in_block = False
+        self._is_stopped = False  # a callback has closed the library's producer, but reports may be left
         self._failed_send: errors.KafkaError | None = None  # the library never had that record of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
@@ -173,13 +175,16 @@ class ProducerBackend(Backend):
         topic = waiter.record[0]
         if topic not in self.waiting:
             self.waiting[topic] = collections.deque()
-            self.spawn(self._admit_all(topic)).add_done_callback(lambda task: self._dismiss(task, topic))
+            self._start_admitting(topic)
         self.waiting[topic].append(waiter)
         try:
             await waiter.accepted
         except asyncio.CancelledError:
-            driver.wake()  # for the sends that follow it
+            driver.wake_soon()  # for the sends that follow it
             raise
+
+    def _start_admitting(self, topic: str) -> None:
+        self.spawn(self._admit_all(topic)).add_done_callback(lambda task: self._dismiss(task, topic))
 
     async def _admit_all(self, topic: str) -> None:
         waiters = self.waiting[topic]
@@ -196,7 +201,9 @@ class ProducerBackend(Backend):
         del self.waiting[topic]
 
     def _dismiss(self, task: "asyncio.Task[None]", topic: str) -> None:
-        if task.cancelled() or task.exception():
+        if task.cancelled() and not all(waiter.is_cancelled() for waiter in self.waiting[topic]):
+            self._start_admitting(topic)  # a shutdown has cancelled all tasks, and their cleanup sends
+        elif task.cancelled() or task.exception():
             for waiter in self.waiting.pop(topic):
                 assert waiter.accepted
                 waiter.accepted.cancel()
@@ -247,13 +254,13 @@ class ProducerBackend(Backend):
         def on_result() -> None:
             if not is_waiting and results and (failure := results.pop()[1]):
                 driver.reports.on_failed_records(sender, 1, errors._exception(*failure))
-            driver.wake()
+            driver.wake_soon()
 
         try:
             if waiter := self.start_send(sender, (*record, (results, on_result))):
                 await self.wait_and_send(waiter)
             while not results:
-                await driver.until(lambda: results, 0.1 if self.mailbox.is_in_callback() or is_in_hub() else math.inf)
+                await driver.until(lambda: results, 0.002 if self.mailbox.is_in_callback() or is_in_hub() else math.inf)
                 if not results:  # the wait runs none during a callback; the hub raises if it would have to wait for one
                     driver.run_callbacks()
             metadata, failure = results[0]
@@ -271,6 +278,9 @@ class ProducerBackend(Backend):
 
         Java has no counterpart, because its callbacks run on the I/O thread. Raises ClosedError after close().
         """
+        if self._is_stopped:
+            self.mailbox.dispatch(False)
+            raise self.closed_error()
         await self.driver.sleep(_arguments.seconds("timeout", timeout))
 
     async def flush(self, timeout: float | None = None, *, check: bool = True) -> None:
@@ -291,14 +301,45 @@ class ProducerBackend(Backend):
         left = await self._await_sends(timeout)
         if left == 0 and self.waiting:
             raise errors.KafkaTimeoutError("flush() timed out while records waited for metadata or buffer space")
-        await driver.result(driver.start(c.producer_flush_async, self.handle, _arguments.millis("timeout", left)))
+        if self.blocks:
+            self.mailbox.dispatch(False)  # the callbacks that are due may send, or close
+        if not (self.blocks and (self._is_stopped or self.is_closed)):
+            await driver.result(driver.start(c.producer_flush_async, self.handle, _arguments.millis("timeout", left)))
         driver.run_callbacks(deadline)
         if check:
             await self.raise_failures()
 
+    async def close(self, timeout: float | None = None) -> None:
+        is_open = not (self.is_closed or self.is_inherited())
+        if _arguments.seconds("timeout", timeout) == 0 and self.blocks and is_open and self.mailbox.is_in_callback():
+            # Java's idiom to stop at the first error. The other callbacks must follow this one, in order.
+            self.is_closing = True
+            with self.closing_step(), contextlib.suppress(errors.ClosedError):
+                self.stop(self.handle)
+            self._is_stopped = True
+        else:
+            await super().close(timeout)
+
+    def _run_callbacks_before_close(self, timeout: float | None) -> float | None:
+        """Lets the callbacks that are due send, as in Java, which runs them at once. Returns the remaining timeout."""
+        driver, handle = self.check_usable()
+        deadline = monotonic() + _arguments.seconds("timeout", timeout)
+        end_waits = functools.partial(driver.start, c.producer_close_async, handle, 0)
+        with contextlib.suppress(errors.KafkaError):  # queued records must not linger while callbacks use up the time
+            driver.start(c.producer_flush_async, handle, _arguments.millis("timeout", timeout))
+        try:
+            driver.alarms[end_waits] = deadline
+            with contextlib.suppress(errors.KafkaTimeoutError):
+                driver.run_callbacks(0 if is_in_hub() else deadline)
+        finally:
+            driver.alarms.pop(end_waits, None)
+        return None if timeout is None else max(deadline - monotonic(), 0)
+
     async def finish(self, timeout: float | None) -> None:
         driver = self.driver
         left = await self._await_sends(timeout)
+        if self.blocks and left != 0:
+            left = self._run_callbacks_before_close(left)
         if self._in_transaction:
             self._in_transaction = False
             log.warning("closing the producer aborts its open transaction")
@@ -370,6 +411,8 @@ class ProducerBackend(Backend):
         After an `abortable` error, call abort_transaction(). After a `fatal` one, such as ProducerFencedError, close.
         """
         await self._await_sends(None)
+        if self.blocks and self._in_transaction:
+            self.driver.run_callbacks()  # the records that they send belong to this transaction
         if self._in_transaction and self._failed_send:
             error = errors.TransactionAbortableError(f"a send() of the transaction has failed: {self._failed_send}")
             error.abortable = True

@@ -10,6 +10,7 @@
 
 enum {
   MAX_LINES = 1000,     /* an idle application must not collect lines without limit */
+  MAX_DEPTH = 16,       /* callbacks that wait run further ones, which must not exhaust the stack */
   MAX_BACKLOG = 4 << 20 /* bytes; beyond this, other threads' sends wait for the callbacks */
 };
 
@@ -74,6 +75,7 @@ struct Mailbox {
   PyObject* topic;         /* of the last report */
   Receiver* last_receiver; /* NULL once it is freed */
   Mail taken;
+  Mail deferred;             /* the callbacks that a dispatch beyond MAX_DEPTH has left to its caller */
   unsigned long dispatcher;  /* the thread that runs callbacks, while depth is not 0 */
   int depth;                 /* greenlets may end their calls in any order */
   unsigned long long rounds; /* counts the outermost calls of dispatch() that have succeeded */
@@ -302,16 +304,28 @@ static bool store_result(Mailbox* self, const Message* report, PyObject* metadat
   return ok;
 }
 
+static bool defer_message(Mailbox* self, const Message* message) {
+  if (post(&self->deferred, message, message->text) == NULL) return discard(PyErr_NoMemory());
+  self->taken.begin += message->size;
+  return true;
+}
+
 /* Removes the message before any Python code runs, because that code may dispatch too. */
-static bool dispatch_message(Mailbox* self) {
-  const Message* stored = (Message*)(self->taken.bytes + self->taken.begin);
+static bool dispatch_message(Mailbox* self, Mail* mail) {
+  const Message* stored = (Message*)(mail->bytes + mail->begin);
+  if (self->depth > MAX_DEPTH && stored->kind == FOR_RECEIVER && PyCallable_Check(stored->receiver->target))
+    return defer_message(self, stored);
   const Message message = *stored;
   PyObject* content = Py_None;
   if (message.kind == FOR_RECEIVER) content = metadata_of(self, stored);
   if (message.kind == LOG_LINE) content = text_of(stored->text);
   if (message.kind == FAILED_RECORDS) content = PyLong_FromSsize_t(message.sender);
   if (content == NULL) return false;
-  self->taken.begin += message.size;
+  mail->begin += message.size;
+  if (mail == &self->deferred && mail->begin == mail->end) {
+    free(mail->bytes);
+    *mail = (Mail){0};
+  }
   if (message.kind == FOR_RECEIVER && PyTuple_CheckExact(message.receiver->target))
     return store_result(self, &message, content);
   if (message.kind == FOR_RECEIVER) return run_receiver(self, &message, content);
@@ -338,8 +352,11 @@ static bool dispatch_failures(Mailbox* self) {
 
 static bool dispatch_taken(Mailbox* self) {
   bool ok = true;
-  while (ok && (self->taken.begin < self->taken.end || self->taken.failed.count > 0) && self->forks == forks)
-    ok = self->taken.failed.count > 0 ? dispatch_failures(self) : dispatch_message(self);
+  while (ok && self->forks == forks) {
+    Mail* mail = self->deferred.end > 0 && self->depth <= MAX_DEPTH ? &self->deferred : &self->taken;
+    if (mail->begin == mail->end && self->taken.failed.count == 0) break;
+    ok = self->taken.failed.count > 0 ? dispatch_failures(self) : dispatch_message(self, mail);
+  }
   return ok;
 }
 
@@ -385,7 +402,7 @@ int mailbox_prepare_send(Mailbox* self) {
   if (thread == 0) return -1;
   if (self->depth == 0) return dispatch(self, thread) ? 1 : -1;
   pthread_mutex_lock(&self->mutex);
-  const bool has_room = self->posted.end < MAX_BACKLOG;
+  const bool has_room = self->posted.end + self->deferred.end < MAX_BACKLOG;
   pthread_mutex_unlock(&self->mutex);
   return has_room || self->dispatcher == thread;
 }
@@ -478,6 +495,7 @@ static PyObject* mailbox_new(PyTypeObject* type, PyObject* arguments, PyObject* 
 static void mailbox_free(Mailbox* self) {
   if (self->forks == forks) {
     free(self->taken.bytes);
+    free(self->deferred.bytes);
     free(self->posted.bytes);
     pthread_mutex_destroy(&self->mutex);
   }

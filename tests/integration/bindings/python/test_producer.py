@@ -4,6 +4,8 @@ import concurrent.futures
 import os
 import pickle
 import re
+import select
+import time
 
 import pytest
 
@@ -155,3 +157,73 @@ def test_an_abandoned_producer_delivers(kafka):
     with pytest.warns(ResourceWarning):
         klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}).send("t", b"tea")
     assert kafka.values("t") == [b"tea"]
+
+
+def make_due(producer, callback):
+    """Sends a record, and waits for its report without running the callback."""
+    producer.send_and_wait("t", b"")
+    producer.send("t", b"", on_delivery=callback)
+    assert select.select(producer._backend.driver.pipe.ends[:1], [], [], 60)[0]
+
+
+@pytest.mark.parametrize("ending", ["commit_transaction", "close", "flush"])
+def test_a_call_includes_the_record_of_a_callback_that_was_due(kafka, ending):
+    def send_index(*_):
+        time.sleep(0.1)  # a flush that has already started ends meanwhile
+        producer.send("t", b"index", on_delivery=lambda _, error: results.append(error))
+
+    results, extra = [], {"transactional.id": "x"} if ending == "commit_transaction" else {}
+    kafka.create_topic("t")
+    with klamm.Producer(kafka.client_config() | {"linger.ms": 300} | extra) as producer:
+        if extra:
+            producer.init_transactions()
+            producer.begin_transaction()
+        make_due(producer, send_index)
+        getattr(producer, ending)()
+        assert results == [None]
+    assert kafka.values("t")[-1] == b"index"
+
+
+@pytest.mark.kafka(config={"auto.create.topics.enable": False})
+def test_the_timeout_of_close_ends_the_wait_of_a_callback_that_was_due(kafka):
+    kafka.create_topic("t")
+    producer = klamm.Producer(kafka.client_config() | {"linger.ms": 300})
+    make_due(producer, lambda *_: producer.send("missing", b""))
+    with pytest.raises(errors.ClosedError):
+        producer.close(0.2)
+
+
+@pytest.mark.parametrize("call", ["close(0)", "close", "flush", "send_and_wait"])
+def test_hundreds_of_callbacks_may_each_close_or_wait(kafka, call):
+    def on_delivery(sent, _):
+        begun.append(sent.offset)
+        if call == "close(0)":
+            producer.close(0)
+        elif call == "send_and_wait":
+            producer.send_and_wait("t", bytes(20_000))  # fills its batch
+        else:
+            getattr(producer, call)()
+        ended.append(sent.offset)
+
+    begun, ended = [], []
+    kafka.create_topic("t")
+    with klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}) as producer:
+        for _ in range(400):
+            producer.send("t", b"", on_delivery=on_delivery)
+        producer.flush()
+        assert begun == list(range(400)) == (ended if call == "close(0)" else sorted(ended))
+
+
+def test_no_callback_is_lost_if_one_closes_and_exits(kafka):
+    def close_and_exit(*_):
+        producer.close(0)
+        raise SystemExit
+
+    offsets = []
+    with klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}) as producer:
+        producer.send("t", b"", on_delivery=close_and_exit)
+        producer.send("t", b"", on_delivery=lambda sent, _: offsets.append(sent.offset))
+        pytest.raises(SystemExit, producer.flush)
+        pytest.raises(errors.ClosedError, producer.send, "t", b"")
+        pytest.raises(errors.ClosedError, producer.poll)
+    assert offsets == [1]

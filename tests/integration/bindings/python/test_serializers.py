@@ -201,3 +201,15 @@ def test_a_function_chooses_the_partition(kafka):
         producer.partitions_for("missing")
     with pytest.raises(errors.ConfigError, match="partitioner="):
         klamm.Producer(config | {"partitioner": "murmur2"}, partitioner=min)
+
+
+async def test_sends_that_share_a_lookup_do_not_each_check_all_others(kafka):
+    serde, checks = WaitingSerde(), []
+    serde.future.done = lambda done=serde.future.done: checks.append(None) or done()
+    async with aio.Producer(kafka.client_config(), value_serializer=serde) as producer:
+        sends = asyncio.gather(*(producer.send(f"t{index}", b"3") for index in range(300)), return_exceptions=True)
+        for _ in range(5):
+            await asyncio.sleep(0)
+        serde.future.set_exception(ZeroDivisionError())
+        assert {type(result) for result in await sends} == {ZeroDivisionError}
+    assert len(checks) < 20 * 300
