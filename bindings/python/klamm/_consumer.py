@@ -115,11 +115,11 @@ class ConsumerBackend(Backend):
         listeners = self._listeners
         if not self.blocks:  # the library cannot wait for a coroutine here
             if not listeners.is_caller():
-                await self.driver.until(listeners.is_idle)
+                await self.driver.until(listeners.is_idle_or_closed)
                 self.reader.rewind()
                 if partitions := self.assignment():
                     listeners.notify("on_partitions_revoked", partitions, may_extend=False)
-                await self.driver.until(listeners.is_idle)
+                await self.driver.until(listeners.is_idle_or_closed)
             listeners.functions = {}
         self.reader.rewind()
         self._change_assignment(c.consumer_unsubscribe)
@@ -414,7 +414,7 @@ class ConsumerBackend(Backend):
                 self.reader.run_events(handle)
             listeners.raise_interruption()
             await driver.until(closed.is_done, 0.05, self.reader.descriptor)  # in slices: a poll may take it over
-        await driver.until(listeners.is_idle, deadline - monotonic())
+        await driver.until(listeners.is_idle_or_closed, deadline - monotonic())
         with self.closing_step():
             self.stop(handle)
         self.reader.run_commit_callbacks()

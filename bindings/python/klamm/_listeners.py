@@ -33,6 +33,9 @@ class Listeners:
     def is_idle(self) -> bool:
         return self.task is None or self._backend.blocks
 
+    def is_idle_or_closed(self) -> bool:
+        return self.is_idle() or self._backend.is_closed
+
     def is_caller(self) -> bool:
         return self._is_calling or (not self.is_idle() and self.task is asyncio.current_task())
 

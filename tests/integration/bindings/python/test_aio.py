@@ -358,3 +358,31 @@ def test_a_client_moves_to_the_next_loop(kafka):
     producer = aio.Producer(kafka.client_config())
     assert [asyncio.run(producer.send_and_wait("t", b"")).offset for _ in range(2)] == [0, 1]
     asyncio.run(producer.close())
+
+
+async def test_close_ends_an_unsubscribe_that_waits_for_its_listener(member):
+    consumer = aio.Consumer(member)
+    consumer.subscribe(["t"], on_partitions_revoked=lambda _: asyncio.sleep(600))
+    await consumer.poll()
+    leaving = asyncio.create_task(consumer.unsubscribe())
+    await asyncio.sleep(0.05)
+    await consumer.close(0.1)
+    with pytest.raises(errors.ClosedError):
+        await asyncio.wait_for(leaving, 10)
+
+
+async def test_a_send_after_all_tasks_were_cancelled_is_stored(kafka):
+    async def work():
+        try:
+            await producer.send("t", b"first")
+        finally:
+            await producer.send("t", b"last")
+
+    async with aio.Producer(kafka.client_config()) as producer:
+        others = asyncio.all_tasks()
+        worker = asyncio.create_task(work())
+        await asyncio.sleep(0)
+        for task in asyncio.all_tasks() - others:
+            task.cancel()
+        await asyncio.wait([worker])
+    assert kafka.values("t") == [b"last"]
