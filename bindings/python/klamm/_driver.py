@@ -146,7 +146,6 @@ class Driver:
         self._sleepers: dict[Callable[[], None], Condition] = {}
         self._is_wake_due = False
         self._watched: weakref.WeakSet[concurrent.futures.Future[Any]] = weakref.WeakSet()
-        self.alarms: dict[Callable[[], object], float] = {}  # any blocking wait calls these once their time has come
         self._wakeups = Pipe()
         self._blocked: set[_BlockedThread] = set()
         self._poller: _BlockedThread | None = None  # the last thread that began to poll
@@ -258,7 +257,6 @@ class Driver:
             self._sleepers[thread.wake] = condition
             self._blocked.add(thread)
             while True:
-                self._run_alarms()
                 is_free = self.mailbox.dispatch(False)
                 left = deadline - monotonic()
                 if condition() or left <= 0:
@@ -283,11 +281,6 @@ class Driver:
             self._blocked.discard(thread)
             self._sleepers.pop(thread.wake, None)
             self._wake_next_poller()
-
-    def _run_alarms(self) -> None:
-        for alarm, due in self.alarms.copy().items():
-            if monotonic() >= due and self.alarms.pop(alarm, None) is not None:
-                alarm()
 
     def _poll(self, seconds: float, *descriptors: int | None) -> set[int]:
         """Waits for a result, a wakeup or one of the descriptors. Returns those that are readable."""

@@ -6,7 +6,6 @@ import contextlib
 import contextvars
 import copy
 import dataclasses
-import functools
 import math
 import operator
 from collections.abc import Awaitable, Callable
@@ -65,7 +64,7 @@ class ProducerBackend(Backend):
         self._transaction = 0  # counts commits and aborts
         self._in_transaction = False
         self.in_block = False
-        self._is_stopped = False  # a callback has closed the library's producer, but reports may be left
+        self._close_deadline = math.inf  # for the sends of callbacks that close() runs first
         self._failed_send: errors.KafkaError | None = None  # the library never had that record of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
@@ -157,8 +156,11 @@ class ProducerBackend(Backend):
 
     async def _await_writable(self, deadline: float, problem: str, is_cancelled: Condition = bool) -> None:
         driver = self.driver
+        if monotonic() >= self._close_deadline:
+            raise self.closed_error()
         if monotonic() >= deadline:
             raise errors.KafkaTimeoutError(f"{problem} within max.block.ms")
+        deadline = min(deadline, self._close_deadline)
         writable = driver.start(c.producer_when_writable, self.handle)
         await driver.until(lambda: writable.is_done() or is_cancelled(), deadline - monotonic())
         if writable.is_done():
@@ -220,7 +222,7 @@ class ProducerBackend(Backend):
                 return
 
     async def _await_lookup(self, waiter: _Waiter) -> None:
-        topic, lookup, left = waiter.record[0], waiter.lookup, waiter.deadline - monotonic()
+        topic, lookup, left = waiter.record[0], waiter.lookup, min(waiter.deadline, self._close_deadline) - monotonic()
         assert lookup
         if left <= 0:
             raise errors.KafkaTimeoutError(f"the serializer for topic {topic!r} was not ready within max.block.ms")
@@ -245,8 +247,14 @@ class ProducerBackend(Backend):
             await _clock.wait(sends, deadline - monotonic())
         return None if timeout is None else max(deadline - monotonic(), 0)
 
+    def _check_may_wait(self) -> None:
+        """A wait runs further callbacks, which may send and wait again, so close() would never end."""
+        if self.is_closing and self.mailbox.is_in_callback():
+            raise self.closed_error()
+
     async def send_and_wait(self, *record: Any) -> RecordMetadata:
         driver = self.driver
+        self._check_may_wait()
         results: list[tuple[RecordMetadata, Any]] = []  # the mailbox appends the metadata and the failure
         sender = self.mailbox.current_sender()
         is_waiting = True
@@ -278,9 +286,6 @@ class ProducerBackend(Backend):
 
         Java has no counterpart, because its callbacks run on the I/O thread. Raises ClosedError after close().
         """
-        if self._is_stopped:
-            self.mailbox.dispatch(False)
-            raise self.closed_error()
         await self.driver.sleep(_arguments.seconds("timeout", timeout))
 
     async def flush(self, timeout: float | None = None, *, check: bool = True) -> None:
@@ -296,6 +301,7 @@ class ProducerBackend(Backend):
         Raises KafkaTimeoutError after `timeout` seconds, and the records stay queued. None has no limit.
         """
         driver = self.driver
+        self._check_may_wait()
         _arguments.instance("check", check, bool)
         deadline = monotonic() + _arguments.seconds("timeout", timeout) + _GRACE
         left = await self._await_sends(timeout)
@@ -303,42 +309,31 @@ class ProducerBackend(Backend):
             raise errors.KafkaTimeoutError("flush() timed out while records waited for metadata or buffer space")
         if self.blocks:
             self.mailbox.dispatch(False)  # the callbacks that are due may send, or close
-        if not (self.blocks and (self._is_stopped or self.is_closed)):
+        if not (self.blocks and self.is_closed):
             await driver.result(driver.start(c.producer_flush_async, self.handle, _arguments.millis("timeout", left)))
         driver.run_callbacks(deadline)
         if check:
             await self.raise_failures()
 
     async def close(self, timeout: float | None = None) -> None:
-        is_open = not (self.is_closed or self.is_inherited())
-        if _arguments.seconds("timeout", timeout) == 0 and self.blocks and is_open and self.mailbox.is_in_callback():
-            # Java's idiom to stop at the first error. The other callbacks must follow this one, in order.
-            self.is_closing = True
-            with self.closing_step(), contextlib.suppress(errors.ClosedError):
-                self.stop(self.handle)
-            self._is_stopped = True
-        else:
-            await super().close(timeout)
+        if self.is_closed:
+            self.mailbox.dispatch(False)  # a callback may have closed it, and then raised SystemExit
+        await super().close(timeout)
 
     def _run_callbacks_before_close(self, timeout: float | None) -> float | None:
         """Lets the callbacks that are due send, as in Java, which runs them at once. Returns the remaining timeout."""
         driver, handle = self.check_usable()
         deadline = monotonic() + _arguments.seconds("timeout", timeout)
-        end_waits = functools.partial(driver.start, c.producer_close_async, handle, 0)
+        self._close_deadline = min(self._close_deadline, deadline, monotonic() + self._max_block)
         with contextlib.suppress(errors.KafkaError):  # queued records must not linger while callbacks use up the time
             driver.start(c.producer_flush_async, handle, _arguments.millis("timeout", timeout))
-        try:
-            driver.alarms[end_waits] = deadline
-            with contextlib.suppress(errors.KafkaTimeoutError):
-                driver.run_callbacks(0 if is_in_hub() else deadline)
-        finally:
-            driver.alarms.pop(end_waits, None)
+        self.mailbox.dispatch(False)
         return None if timeout is None else max(deadline - monotonic(), 0)
 
     async def finish(self, timeout: float | None) -> None:
         driver = self.driver
         left = await self._await_sends(timeout)
-        if self.blocks and left != 0:
+        if self.blocks and left != 0 and not self._in_transaction:  # an abort needs the time, and drops what they send
             left = self._run_callbacks_before_close(left)
         if self._in_transaction:
             self._in_transaction = False

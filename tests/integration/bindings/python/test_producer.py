@@ -211,7 +211,18 @@ def test_hundreds_of_callbacks_may_each_close_or_wait(kafka, call):
         for _ in range(400):
             producer.send("t", b"", on_delivery=on_delivery)
         producer.flush()
-        assert begun == list(range(400)) == (ended if call == "close(0)" else sorted(ended))
+        assert begun == list(range(400)) == sorted(ended)
+
+
+def test_close_ends_although_a_callback_keeps_sending_and_flushing(kafka):
+    def again(*_):
+        producer.send("t", b"", on_delivery=again)
+        producer.flush()
+
+    kafka.create_topic("t")
+    producer = klamm.Producer(kafka.client_config() | {"linger.ms": 300})
+    make_due(producer, again)
+    pytest.raises(errors.ClosedError, producer.close)
 
 
 def test_no_callback_is_lost_if_one_closes_and_exits(kafka):
