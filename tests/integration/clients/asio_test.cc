@@ -392,6 +392,17 @@ TEST_F(OnAsio, AShareConsumerPollsRenewsCommitsAndCloses) {
   EXPECT_THROW(worker.commitAsync(), IllegalStateException);
 }
 
+TEST_F(OnAsio, AHandlerWaitsUntilTheClientsCallHasReturned) {
+  const auto start = [this](auto done) {
+    done(Error());
+    context.poll();  // as another thread of a pool would
+    outcomes.emplace_back("returned");
+  };
+  detail::adapt<>(start, noting());
+  run();
+  EXPECT_EQ(outcomes, (Values{"returned", "ok"}));
+}
+
 TEST_F(OnAsio, AHandlerNeedsNoExecutor) {
   asyncSend(producer, recordOf("a"), asio::detached);
   std::promise<std::size_t> count;

@@ -158,20 +158,17 @@ class PendingHandler final : public HandlerService::Entry,
     return entry.has_value();
   }
 
-  /// Posts under the lock, so that the context cannot be destroyed meanwhile.
+  /// Call it once the client's call has returned. The handler must not run earlier, because it may destroy the client.
+  void markStarted() {
+    const std::lock_guard lock(mutex_);
+    isStarted_ = true;
+    postIfReady();
+  }
+
   void finish(std::exception_ptr error, Results... results) {
     const std::lock_guard lock(mutex_);
-    if (!held_ || isPosted_) return;
-    auto invoke = [self = this->shared_from_this(),
-                   arguments = std::tuple(std::move(error), std::move(results)...)]() mutable {
-      std::optional<Held> held = self->take();
-      if (!held) return;
-      self->service_.remove(self->entry_);
-      io::get_associated_cancellation_slot(held->handler).clear();
-      std::apply(std::move(held->handler), std::move(arguments));
-    };
-    io::post(held_->work.get_executor(), std::move(invoke));
-    isPosted_ = true;
+    if (!arguments_) arguments_.emplace(std::move(error), std::move(results)...);
+    postIfReady();
   }
 
   void abandon() override { static_cast<void>(take()); }
@@ -189,6 +186,20 @@ class PendingHandler final : public HandlerService::Entry,
     Handler handler;
   };
 
+  /// Posts under the lock, so that the context cannot be destroyed meanwhile.
+  void postIfReady() {
+    if (!held_ || !isStarted_ || !arguments_ || isPosted_) return;
+    io::post(held_->work.get_executor(), [self = this->shared_from_this()] {
+      std::optional<Held> held = self->take();
+      if (!held) return;
+      self->service_.remove(self->entry_);
+      io::get_associated_cancellation_slot(held->handler).clear();
+      auto arguments = *std::move(self->arguments_);
+      std::apply(std::move(held->handler), std::move(arguments));
+    });
+    isPosted_ = true;
+  }
+
   /// Leaves nothing that refers to the executor, because the client may keep this object for longer.
   std::optional<Held> take() {
     const std::lock_guard lock(mutex_);
@@ -201,6 +212,8 @@ class PendingHandler final : public HandlerService::Entry,
   HandlerService::Entries::iterator entry_;
   std::mutex mutex_;
   std::optional<Held> held_;
+  std::optional<std::tuple<std::exception_ptr, Results...>> arguments_;
+  bool isStarted_ = false;
   bool isPosted_ = false;
 };
 
@@ -218,14 +231,15 @@ auto adapt(Start start, Token&& token, OnCancel onCancel = OnCancel::Abort) {
         if (const auto cancelled = weak.lock()) cancelled->finish(abortedException(), Results()...);
       });
     }
+    const CancellationGuard noCancel;
     try {
-      const CancellationGuard noCancel;
       begin([pending](const Results&... results, const Error& error) {
         pending->finish(error ? exceptionOf(error) : nullptr, results...);
       });
     } catch (...) {
       pending->finish(std::current_exception(), Results()...);
     }
+    pending->markStarted();
   };
   return io::async_initiate<Token, void(std::exception_ptr, Results...)>(initiate, token, std::move(start));
 }
