@@ -60,6 +60,7 @@ class FakeMetadata final : public client::Metadata {
     return lastListener_;
   }
   void removeListener(std::uint64_t id) override { listeners_.erase(id); }
+  void shutDown(const Error&) override {}
   void await(std::uint64_t after, TimePoint, Waiter waiter) override {
     if (snapshot_->version > after)
       waiter(snapshot_);

@@ -31,7 +31,7 @@ class FakeClient final : public client::Client {
   void close() override {
     isClosed_ = true;
     loop_.runPosted();
-    metadata_.shutDown();
+    metadata_.shutDown(ErrorCode::Closed);
     coordinators_.shutDown();
   }
   [[nodiscard]] bool isClosed() const noexcept { return isClosed_; }

@@ -364,7 +364,7 @@ TEST_F(MetadataDriverTest, ANameThatCannotBeEncodedIsInvalidAndDoesNotAffectOthe
 
 TEST_F(MetadataDriverTest, ShutdownFailsAllWaiters) {
   metadata_.await(0, in(std::chrono::seconds(60)), note());
-  metadata_.shutDown();
+  metadata_.shutDown(ErrorCode::Closed);
   metadata_.await(0, in(std::chrono::seconds(60)), note());
   EXPECT_EQ(results_, (std::vector<std::string>{"CLOSED", "CLOSED"}));
 }

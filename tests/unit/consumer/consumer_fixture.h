@@ -62,6 +62,7 @@ class FakeMetadata final : public client::Metadata {
     return listeners_.size();
   }
   void removeListener(std::uint64_t id) override { listeners_[id - 1] = nullptr; }
+  void shutDown(const Error&) override {}
   void await(std::uint64_t, TimePoint, Waiter waiter) override { waiters_.push_back(std::move(waiter)); }
 
   Uuid topicId_;                   ///< for the next setTopic()

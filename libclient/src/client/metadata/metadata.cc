@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -72,10 +73,11 @@ std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& par
 }
 
 Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline) {
-  if (deadline <= systemClock().now()) {  // do not sleep until the I/O thread says so
+  const auto withoutWaiting = [&]() -> Result<Snapshot> {
     if (Snapshot latest = metadata.snapshot(); latest->version > after) return latest;
     return fail(ErrorCode::RequestTimedOut, "no metadata received in time");
-  }
+  };
+  if (deadline <= systemClock().now()) return withoutWaiting();
   struct Wait {
     Mutex mutex = {};
     CondVar arrived = {};
@@ -91,9 +93,15 @@ Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint 
   std::shared_ptr<void> lost(nullptr, [complete](void*) { complete(fail(outOfMemory())); });
   metadata.await(after, deadline,
                  [complete, lost = std::move(lost)](Result<Snapshot> result) { complete(std::move(result)); });
-  const MutexLock lock(wait->mutex);
-  wait->arrived.wait(wait->mutex, [&] { return wait->result.has_value(); });
-  return *std::move(wait->result);
+  // The I/O thread's timeout is better, because it names the cause. But a callback there may be waiting for our caller.
+  constexpr Millis kGracePeriod{200};
+  const TimePoint limit = std::min(deadline, TimePoint::max() - kGracePeriod) + kGracePeriod;
+  {
+    const MutexLock lock(wait->mutex);
+    const bool hasResult = wait->arrived.waitUntil(wait->mutex, limit, [&] { return wait->result.has_value(); });
+    if (hasResult) return *std::move(wait->result);
+  }
+  return withoutWaiting();
 }
 
 }  // namespace klamm::client

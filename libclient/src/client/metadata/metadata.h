@@ -117,6 +117,8 @@ class Metadata {
   /// snapshot already exists. Fails with RequestTimedOut, Closed, or a permanent authentication or configuration error.
   using Waiter = std::function<void(Result<Snapshot>)>;
   virtual void await(std::uint64_t after, TimePoint deadline, Waiter waiter) = 0;
+  /// Stops updating, and fails current and later waiters with `reason`. I/O thread only. It is safe to call it twice.
+  virtual void shutDown(const Error& reason) = 0;
 };
 
 /// One such topic name would keep a whole request from being encoded.
@@ -125,7 +127,7 @@ class Metadata {
 /// Explains why a partition is unavailable, e.g. "topic 'x' does not exist". Empty if the metadata shows no reason.
 [[nodiscard]] std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& partition);
 
-/// Blocks until the snapshot is newer than `after`. Do not call it on the I/O thread.
+/// Blocks until the snapshot is newer than `after`. Times out even if the I/O thread is blocked. Do not call it there.
 [[nodiscard]] Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline);
 
 }  // namespace klamm::client

@@ -18,7 +18,7 @@
 namespace klamm::client {
 
 /// Sends the requests that MetadataCore plans, and calls listeners and waiters.
-/// Threading: see Metadata. Call shutDown() once, on the loop's thread.
+/// Threading: see Metadata.
 class MetadataDriver final : public Metadata {
  public:
   MetadataDriver(const ClientSettings& settings, net::Loop& loop, NetworkClient& network, Random& random, Log log);
@@ -34,11 +34,9 @@ class MetadataDriver final : public Metadata {
   std::uint64_t addListener(Listener listener) override;
   void removeListener(std::uint64_t id) override;
   void await(std::uint64_t after, TimePoint deadline, Waiter waiter) override;
+  void shutDown(const Error& reason) override;
   /// See MetadataCore::forgetEpochs().
   void forgetEpochs();
-
-  /// Fails current waiters with `reason` before returning. Later waiters fail immediately.
-  void shutDown(const Error& reason = ErrorCode::Closed);
 
  private:
   struct PendingWait {
