@@ -951,6 +951,22 @@ TEST_F(ClientCases, AParallelConsumerRenewsAnIdleOffsetEveryHour) {
   });
 }
 
+TEST_F(ClientCases, ABurstOfCommitsSlowsTheCallerDownAndNoneFails) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    constexpr int kCommits = 12'000;
+    int stored = 0;
+    TextConsumer consumer(config({{"group.id", "g"}}));
+    consumer.commitSync({{{"t", 0}, {0}}});
+    for (int i = 0; i < kCommits; ++i)
+      consumer.commitAsync({{{"t", 0}, {0}}}, [&](const auto&, const Error& error) { stored += error ? 0 : 1; });
+    EXPECT_GT(stored, 0);
+    consumer.commitSync(OffsetMap());
+    EXPECT_EQ(stored, kCommits);
+  });
+}
+
 TEST_F(ClientCases, ABacklogOfThrottledCommitsDoesNotHoldBackTheHeartbeats) {
   start({.brokers = 1});
   cluster_->createTopic("t", 1);

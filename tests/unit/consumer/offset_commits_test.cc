@@ -205,6 +205,63 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
   EXPECT_NE(lines.find("GROUP_AUTHORIZATION_FAILED"), std::string::npos) << lines;
 }
 
+TEST(CommitOrder, ABurstOfCallsSharesItsRunsButCommitsLeaveAtOnce) {
+  ConsumerFixture fixture(byHand());
+  std::vector<std::function<void()>> posted;
+  ConsumerDriver driver(fixture.settings, *fixture.shared,
+                        {.network = fixture.network,
+                         .metadata = fixture.metadata,
+                         .coordinators = fixture.coordinators,
+                         .clock = fixture.clock,
+                         .random = *fixture.random,
+                         .post = [&](std::function<void()> task) { posted.push_back(std::move(task)); }});
+  const TimePoint deadline = fixture.clock.now() + 1min;
+  driver.commit({.offsets = at(0), .deadline = deadline});
+  driver.run();  // finds the coordinator
+  for (int i = 1; i < 50; ++i) {
+    driver.commit({.offsets = at(i), .untilDeadline = true, .deadline = fixture.clock.now()});  // a timeout of 0
+    driver.listOffsets({{kT0, -1}}, deadline, [](auto) {});
+  }
+  fixture.run();
+  EXPECT_EQ(fixture.broker.commits.size(), 50U);
+  EXPECT_EQ(posted.size(), 2U);
+  for (const auto& task : std::exchange(posted, {})) task();
+  EXPECT_EQ(fixture.network.pending().size(), 49U);
+  fixture.run();
+  EXPECT_EQ(posted.size(), 1U);
+}
+
+TEST(CommitCallbacks, DoNotNestWhenTheyCommitOrPoll) {
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  std::string calls;
+  const auto fallBack = [&](const OffsetMap& offsets, const Error&) {
+    calls += "(";
+    EXPECT_FALSE(fixture.backend->commitSync(offsets, {}));
+    fixture.poll();
+    calls += ")";
+  };
+  fixture.isBusy = true;
+  for (int i = 1; i <= 3; ++i) ASSERT_FALSE(fixture.backend->commitAsync(at(i), fallBack));
+  fixture.runPostedTasks();
+  fixture.poll();
+  EXPECT_EQ(calls, "()()()");
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 3);
+}
+
+TEST(CommitCallbacks, AllRunInCloseThoughTheyThrow) {
+  ConsumerFixture fixture(byHand());
+  fixture.coordinators.known_ = false;
+  int calls = 0;
+  const auto throwing = [&](const OffsetMap&, const Error&) {
+    ++calls;
+    throw std::runtime_error("from the callback");
+  };
+  for (int i = 1; i <= 3; ++i) ASSERT_FALSE(fixture.backend->commitAsync(at(i), throwing));
+  EXPECT_THROW((void)fixture.backend->close(0ms), std::runtime_error);
+  EXPECT_EQ(calls, 3);
+}
+
 TEST(Close, CallsBackACommitThatWasNeverSent) {
   ConsumerFixture fixture(byHand());
   fixture.coordinators.known_ = false;

@@ -25,6 +25,8 @@ constexpr std::size_t kMaxWaiting = 10'000;
 /// The frame limit until the peer has shown that it speaks the Kafka protocol.
 constexpr std::size_t kMaxFrameBeforeReady = 1024 * 1024;
 
+/// A consumer slows its commits down instead, so only a stall of over a minute reaches this limit.
+constexpr std::size_t kMaxWaitingForCoordinator = 100'000;
 /// A connection attempt that takes longer than this logs a warning, so that users get feedback within a second.
 constexpr Millis kSlowConnect{900};
 
@@ -86,13 +88,14 @@ void BrokerConnection::submit(Submission submission) {
       failedCalls.push_back({std::move(submission.call), *closed_});
     } else if (waiting_.empty() && canSendLocked(now)) {
       sendLocked(std::move(submission), failedCalls);
-    } else if (waiting_.size() >= kMaxWaiting) {
+    } else if (waiting_.size() >= (channel_ == Channel::Coordinator ? kMaxWaitingForCoordinator : kMaxWaiting)) {
       failedCalls.push_back({std::move(submission.call),
                              Error(ErrorCode::NetworkException, "too many requests are waiting for one broker")});
     } else {
       waiting_.push_back(std::move(submission));
       try {
-        wakeByLocked(nextWakeLocked());
+        // The timer already covers the earlier calls, of which there may be thousands.
+        wakeByLocked(waiting_.size() == 1 ? nextWakeLocked() : expiryLocked(waiting_.back()));
       } catch (...) {  // nothing would send or fail the call, so drop it after releasing the lock
         submission = std::move(waiting_.back());
         waiting_.pop_back();

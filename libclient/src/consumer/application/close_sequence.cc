@@ -105,7 +105,7 @@ void CloseSequence::runStep() {
       return;
     case Step::AwaitAllCommits:
       kStates.move(step_, Step::Notify);
-      commits_.runCallbacks();
+      commits_.runCallbacksForClose();
       return;
     case Step::Notify:
       kStates.move(step_, Step::AwaitToken);
@@ -149,7 +149,7 @@ void CloseSequence::awaitToken() {
   if (blocks_ || !reconciler_.isExtended() || shared_.failed || link_.now() >= deadline_)
     kStates.move(step_, Step::Leave);
   else
-    commits_.runCallbacks();  // one of them may release the token
+    commits_.runCallbacksForClose();  // one of them may release the token
 }
 
 void CloseSequence::startLeave() {
@@ -176,7 +176,12 @@ void CloseSequence::stop() {
   const Error reason = shared_.failed ? shared_.failure : Error(ErrorCode::Closed);
   thrown_.run([&] { driver.failUnsentCommits(reason); });
   shared_.callbacks.failAll(reason);
-  thrown_.run([&] { commits_.runCallbacks(); });
+  for (bool hasRunAll = false; !hasRunAll;) {  // no later call would run those that follow a callback that throws
+    thrown_.run([&] {
+      commits_.runCallbacksForClose();
+      hasRunAll = true;
+    });
+  }
   commits_.reportClose();
   for (const DoneCallback& callback : std::exchange(callbacks_, {})) thrown_.run([&] { callback({}); });
   thrown_.rethrow();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "consumer/common/scope_exit.h"
 
 namespace klamm::consumer {
 namespace {
@@ -102,7 +103,19 @@ Error CommitSender::awaitAll(TimePoint deadline) {
   }
 }
 
-void CommitSender::runCallbacks() {
+/// Java's caller does the I/O itself, which slows it down. Ours could queue minutes of commits ahead of a heartbeat.
+void CommitSender::pauseForBacklog() {
+  constexpr int kBacklog = 10'000;
+  constexpr Millis kPause{1};
+  {
+    const MutexLock lock(shared_.mutex);
+    if (std::cmp_less(shared_.commitsInFlight, kBacklog)) return;
+  }
+  shared_.wake.waitUntil(link_.now() + kPause);  // a wakeup stays pending for the next poll()
+}
+
+void CommitSender::runCallbacksForClose() {
+  const ScopeExit restore([this, before = std::exchange(isInCallback_, true)] { isInCallback_ = before; });
   for (;;) {
     CompletedCommit done;
     {

@@ -27,8 +27,16 @@ class CommitSender {
   [[nodiscard]] bool isAutomaticUnderWay() const noexcept { return !automatic_.expired(); }
   /// Waits until no commit is under way. wakeup() interrupts it.
   [[nodiscard]] Error awaitAll(TimePoint deadline);
-  /// Runs the callbacks of the commits that have finished.
-  void runCallbacks();
+  /// Runs the callbacks of the commits that have finished. Does nothing inside such a callback, because each of
+  /// thousands could add a level to the stack.
+  void runCallbacks() {
+    if (!isInCallback_) runCallbacksForClose();
+  }
+  /// Runs them even inside a callback. A consumer closes only once, so this adds only one level.
+  void runCallbacksForClose();
+  [[nodiscard]] bool isInCallback() const noexcept { return isInCallback_; }
+  /// Pauses briefly if the application commits faster than the coordinator responds.
+  void pauseForBacklog();
   /// Tells the observer that no commit will follow.
   void reportClose() noexcept {
     if (observer_) observer_->onClose();
@@ -44,6 +52,7 @@ class CommitSender {
   const AppliedMembership& membership_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
   std::weak_ptr<void> automatic_;
+  bool isInCallback_ = false;
 };
 
 }  // namespace klamm::consumer

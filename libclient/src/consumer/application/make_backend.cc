@@ -27,7 +27,8 @@ class ClientThread final : public DriverThread {
                               .random = systemRandom(),
                               .log = client_->log(),
                               .wakeAt = [this](TimePoint deadline) { wakeAt(deadline); },
-                              .onRecords = [this] { spareTimer_.restart(); }}) {
+                              .onRecords = [this] { spareTimer_.restart(); },
+                              .post = [this](std::function<void()> task) { postOwnTask(std::move(task)); }}) {
     client_->onFailure([&shared](const Error& error) { shared.fail(error); });
   }
   ~ClientThread() override { stop(); }
@@ -40,6 +41,11 @@ class ClientThread final : public DriverThread {
   void stop() override { client_->close(); }
 
  private:
+  void postOwnTask(std::function<void()> task) {
+    // libc++ aligns a std::function too strictly for an InlineFunction.
+    post([held = std::make_unique<decltype(task)>(std::move(task))] { (*held)(); });
+  }
+
   void wakeAt(TimePoint deadline) {
     if (deadline == wakeAt_ && timer_ != 0) return;
     if (timer_ != 0) client_->loop().cancel(std::exchange(timer_, 0));

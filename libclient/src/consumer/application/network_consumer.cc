@@ -359,7 +359,7 @@ NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
   }
   work.readsRecords = !reconciler_.holdsRecords() && !shared_->holdsForRejoin();
   const bool grantsPermission = work.readsRecords && shared_->subscriptions.awaitsPoll();
-  const bool hasResults = !shared_->completedCommits.empty() || !shared_->errors.empty();
+  const bool hasResults = (!shared_->completedCommits.empty() && !commits_.isInCallback()) || !shared_->errors.empty();
   const TimePoint eventsDue = grantsPermission || hasResults ? kNow : reconciler_.dueAt(*shared_);
   work.runsEvents = eventsDue <= now || link_.isRunDue();
   runAgainBy(eventsDue);
@@ -574,7 +574,8 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, std::shared
                                    CommitCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  // Callbacks that commit again must not nest.
+  commits_.pauseForBacklog();
+  // A callback's exception must not interrupt a listener or a deserializer.
   if (!isNestedCall()) {
     if (Error error = runCommitCallbacks()) return error;
   }

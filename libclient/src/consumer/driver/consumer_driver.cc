@@ -70,7 +70,7 @@ Positions::Settings positionSettings(const ConsumerSettings& settings) {
 
 std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, ConsumerShared& shared,
                                            DriverContext& context, GroupCoordinatorLink& coordinator,
-                                           Membership* membership, std::function<void()> changed) {
+                                           Membership* membership, std::function<void(bool)> changed) {
   if (!settings.hasGroup) return nullptr;
   OffsetCommits::Hooks hooks;
   hooks.member = [membership] { return membership->metadata(); };
@@ -182,20 +182,22 @@ ConsumerDriver::ConsumerDriver(const ConsumerSettings& settings, ConsumerShared&
       coordinator_(context_.coordinators, settings.group.groupId, settings.group.requestTimeout,
                    [this](const Status& status) { onCoordinatorChanged(status); }),
       membership_(makeMembership(settings, context_.random)),
-      commits_(makeCommits(settings, shared, context_, coordinator_, membership_.get(), [this] { run(); })),
-      queries_(querySettings(settings), lookupContext()),
-      positions_(positionSettings(settings), lookupContext(), shared, coordinator_, queries_, commits_.get()),
+      commits_(makeCommits(settings, shared, context_, coordinator_, membership_.get(),
+                           [this](bool concernsMember) { onCommitsChanged(concernsMember); })),
+      queries_(querySettings(settings), lookupContext(&ConsumerDriver::runSoon)),
+      positions_(positionSettings(settings), lookupContext(&ConsumerDriver::run), shared, coordinator_, queries_,
+                 commits_.get()),
       fetcher_{settings.fetch},
       catchUpFetcher_{settings.fetch, &fetcher_} {
   listenToMetadata();
 }
 
-LookupContext ConsumerDriver::lookupContext() {
+LookupContext ConsumerDriver::lookupContext(void (ConsumerDriver::*onChange)()) {
   return {.network = context_.network,
           .metadata = context_.metadata,
           .clock = context_.clock,
           .log = context_.log,
-          .changed = [this] { run(); }};
+          .changed = [this, onChange] { (this->*onChange)(); }};
 }
 
 void ConsumerDriver::listenToMetadata() {
@@ -224,11 +226,19 @@ void ConsumerDriver::runRounds(void (ConsumerDriver::*first)(TimePoint)) {
   if (context_.wakeAt) context_.wakeAt(wakeAt_);
 }
 
+void ConsumerDriver::postRounds(bool& isPosted, void (ConsumerDriver::*first)(TimePoint)) {
+  if (std::exchange(isPosted, true)) return;
+  context_.post(lifetime_.guard([this, &isPosted, first] {
+    isPosted = false;
+    runRounds(first);
+  }));
+}
+
 void ConsumerDriver::step(TimePoint now) {
   wakeAt_ = TimePoint::max();
   if (!isClosing_) updateTopicsOfInterest();
   if (settings_.hasGroup) runMembership(now);
-  if (commits_) runAgainBy(commits_->run(now));
+  runCommits(now);
   runAgainBy(queries_.run(now));
   if (!isClosing_) runAgainBy(positions_.run(now));
   runFetcher(now);
@@ -298,21 +308,33 @@ void ConsumerDriver::onClusterChanged(const client::Snapshot& cluster) {
 }
 
 void ConsumerDriver::updateTopicsOfInterest() {
-  std::set<std::string> topics = membership_->groupTopics();
-  queries_.addTopics(topics);
+  std::set<std::string> queried;
+  queries_.addTopics(queried);
   bool all = false;
   bool byId = false;
+  bool hasChanged = false;
   {
     const MutexLock lock(shared_.mutex);
     SubscriptionState& subscriptions = shared_.subscriptions;
-    byId = subscriptions.type() == SubscriptionType::BrokerPattern && topics.empty();
+    byId = subscriptions.type() == SubscriptionType::BrokerPattern && queried.empty();
     // Asking for a topic may create it, so new topics wait until the application needs them.
     const bool isNew = subscriptions.isNew();
     const auto add = [&](const std::string& topic) {
-      if (!byId && (!isNew || topicsOfInterest_.contains(topic))) topics.insert(topic);
+      if (!byId && (!isNew || topicsOfInterest_.contains(topic))) groupAndOwnTopics_.insert(topic);
     };
-    for (const std::string& topic : subscriptions.topics()) add(topic);
-    for (const std::string& topic : subscriptions.partitions().topics()) add(topic);
+    const TopicSources sources{.group = membership_->groupTopicsVersion(),
+                               .subscription = subscriptions.topicsVersion(),
+                               .assignment = subscriptions.partitions().version(),
+                               .isNew = isNew,
+                               .byId = byId};
+    // When a query ends, a new subscription keeps its topic.
+    hasChanged = sources != topicSources_ || (isNew && !onlyQueriedTopics_.empty());
+    if (hasChanged) {
+      groupAndOwnTopics_ = membership_->groupTopics();
+      for (const std::string& topic : subscriptions.topics()) add(topic);
+      for (const std::string& topic : subscriptions.partitions().topics()) add(topic);
+      topicSources_ = sources;
+    }
     all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || watchesAllTopics_);
   }
   if (all != watchesAllTopics_) {
@@ -320,10 +342,16 @@ void ConsumerDriver::updateTopicsOfInterest() {
     if (all) context_.metadata.requestUpdate("subscribed to a pattern");
     watchesAllTopics_ = all;
   }
-  if (topics != topicsOfInterest_) {
-    context_.metadata.setTopics({topics.begin(), topics.end()});
-    if (!std::exchange(watchesMetadata_, true)) watchMetadata();
-    topicsOfInterest_ = std::move(topics);
+  std::erase_if(queried, [this](const std::string& topic) { return groupAndOwnTopics_.contains(topic); });
+  if (hasChanged || queried != onlyQueriedTopics_) {
+    onlyQueriedTopics_ = std::move(queried);
+    std::set<std::string> topics = groupAndOwnTopics_;
+    topics.insert(onlyQueriedTopics_.begin(), onlyQueriedTopics_.end());
+    if (topics != topicsOfInterest_) {
+      context_.metadata.setTopics({topics.begin(), topics.end()});
+      if (!std::exchange(watchesMetadata_, true)) watchMetadata();
+      topicsOfInterest_ = std::move(topics);
+    }
   }
   updateTopicIds(byId ? membership_->topicIds() : std::vector<Uuid>());
 }
@@ -390,7 +418,18 @@ void ConsumerDriver::describeTopics(const std::optional<std::string>& onlyTopic,
 
 void ConsumerDriver::commit(OffsetCommits::Commit commit) {
   if (commits_) commits_->commit(std::move(commit));
-  run();
+  onCommitsChanged(/*concernsMember=*/false);
+}
+
+void ConsumerDriver::onCommitsChanged(bool concernsMember) {
+  if (concernsMember)
+    runSoon();
+  else
+    postRounds(isCommitRunPosted_, &ConsumerDriver::runCommits);
+}
+
+void ConsumerDriver::runCommits(TimePoint now) {
+  if (commits_) runAgainBy(commits_->run(now));
 }
 
 void ConsumerDriver::lookUpCommitted(OffsetCommits::Lookup lookup) {
@@ -399,7 +438,7 @@ void ConsumerDriver::lookUpCommitted(OffsetCommits::Lookup lookup) {
     done(std::move(offsets));
   };
   if (commits_) commits_->lookUp(std::move(lookup));
-  run();
+  runSoon();
 }
 
 void ConsumerDriver::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done,
@@ -409,7 +448,7 @@ void ConsumerDriver::listOffsets(OffsetTargets targets, TimePoint deadline, Offs
     done(std::move(found));
   };
   queries_.start(std::move(targets), deadline, std::move(onFound), notBefore);
-  run();
+  runSoon();
 }
 
 std::map<TopicPartition, std::int64_t> ConsumerDriver::knownEnds(const OffsetTargets& targets) const {

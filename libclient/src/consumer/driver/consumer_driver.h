@@ -42,11 +42,13 @@ struct DriverContext {
   std::function<void(TimePoint)> wakeAt = {};
   /// Called when records arrive, and at the first response after the application has read them all.
   std::function<void()> onRecords = {};
+  /// Runs a task after those that are already waiting. The default runs it at once.
+  std::function<void(std::function<void()>)> post = [](const std::function<void()>& task) { task(); };
 };
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
-/// do next. A Fetch response and free buffer space take a shortcut, because they concern only the fetchers. No part
-/// blocks.
+/// do next. A Fetch response and free buffer space take a shortcut, because they concern only the fetchers, and
+/// commits have one too. Events that can come by the thousand share a run. No part blocks.
 ///
 ///     application ---- join, commit, ... --+
 ///     NetworkClient -- responses ----------+--> run(): membership, commits, --+--> requests
@@ -64,6 +66,8 @@ class ConsumerDriver {
 
   /// Performs all work that is due.
   void run();
+  /// Calls run() once for all the tasks and responses that are waiting.
+  void runSoon() { postRounds(isRunPosted_, &ConsumerDriver::step); }
   /// Sends the Fetch requests that are due. Unlike run(), it takes no time for idle topics.
   void continueFetching() { runRounds(&ConsumerDriver::runFetcher); }
   /// Returns why the last attempt to reach a broker failed, or no error once a connection succeeds. Any thread may call
@@ -106,7 +110,17 @@ class ConsumerDriver {
   }
 
  private:
-  [[nodiscard]] LookupContext lookupContext();
+  /// Changes whenever `groupAndOwnTopics_` may change.
+  struct TopicSources {
+    std::uint64_t group = 0;
+    std::uint64_t subscription = 0;
+    std::uint64_t assignment = 0;
+    bool isNew = false;
+    bool byId = false;
+    bool operator==(const TopicSources&) const = default;
+  };
+
+  [[nodiscard]] LookupContext lookupContext(void (ConsumerDriver::*onChange)());
   void listenToMetadata();
   void watchMetadata();
   /// A fenced member must not join again just because its topics change.
@@ -116,7 +130,10 @@ class ConsumerDriver {
   void takeSubscription(TimePoint now);
   /// Runs `first`, and then full rounds for as long as a part asks for another.
   void runRounds(void (ConsumerDriver::*first)(TimePoint));
+  void postRounds(bool& isPosted, void (ConsumerDriver::*first)(TimePoint));
   void step(TimePoint now);
+  void runCommits(TimePoint now);
+  void onCommitsChanged(bool concernsMember);
   void runMembership(TimePoint now);
   /// Sends the pending leave, or looks up the coordinator for it.
   void runLeave(TimePoint now);
@@ -167,7 +184,10 @@ class ConsumerDriver {
 
   std::uint64_t metadataListener_ = 0;
   bool watchesMetadata_ = false;
-  std::set<std::string> topicsOfInterest_;
+  TopicSources topicSources_;
+  std::set<std::string> groupAndOwnTopics_;
+  std::set<std::string> onlyQueriedTopics_;
+  std::set<std::string> topicsOfInterest_;  ///< the union of the two
   std::vector<Uuid> topicIds_;
   bool watchesAllTopics_ = false;
   bool patternResolved_ = false;
@@ -180,6 +200,8 @@ class ConsumerDriver {
 
   TimePoint wakeAt_ = TimePoint::max();
   bool isRunning_ = false;
+  bool isRunPosted_ = false;
+  bool isCommitRunPosted_ = false;
   bool needsAnotherRound_ = false;
   bool isClosing_ = false;
   std::size_t pendingAtClose_ = 0;

@@ -79,6 +79,7 @@ void ClassicMembership::leave(const std::string& reason, GroupMembershipOperatio
   failed_ = {};
   memberId_.clear();
   groupTopics_.clear();
+  ++groupTopicsVersion_;
   joinedTopics_.clear();
 }
 
@@ -256,6 +257,7 @@ void ClassicMembership::onJoined(protocol::JoinGroupResponse& response, TimePoin
   assignments_.clear();
   members_.clear();
   groupTopics_.clear();
+  ++groupTopicsVersion_;
   isLeader_ = response.leader == memberId_;
   skipsAssignment_ = response.skipAssignment;
   if (!isLeader_) {
@@ -272,6 +274,7 @@ void ClassicMembership::onJoined(protocol::JoinGroupResponse& response, TimePoin
     }
     subscription->groupInstanceId = member.groupInstanceId;
     groupTopics_.insert(subscription->topics.begin(), subscription->topics.end());
+    ++groupTopicsVersion_;
     members_[member.memberId] = std::move(*subscription);
   }
   transitionTo(State::Assigning);

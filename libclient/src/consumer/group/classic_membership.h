@@ -86,6 +86,7 @@ class ClassicMembership final : public Membership {
     return state_ == State::Joining || state_ == State::Assigning || state_ == State::Syncing;
   }
   [[nodiscard]] std::set<std::string> groupTopics() const override { return groupTopics_; }
+  [[nodiscard]] std::uint64_t groupTopicsVersion() const noexcept override { return groupTopicsVersion_; }
   [[nodiscard]] std::string_view stateName() const noexcept override { return kStates.name(state_); }
   [[nodiscard]] bool awaitsPoll() const noexcept override { return failed_ || (wantsToJoin() && !mayJoin_); }
 
@@ -152,6 +153,7 @@ class ClassicMembership final : public Membership {
   bool skipsAssignment_ = false;
   MemberSubscriptions members_;
   std::set<std::string> groupTopics_;
+  std::uint64_t groupTopicsVersion_ = 0;
   AssignmentMetadata assignmentMetadata_;
   TimePoint metadataDeadline_ = TimePoint::max();
   std::vector<protocol::SyncGroupRequest::SyncGroupRequestAssignment> assignments_;

@@ -154,6 +154,8 @@ class Membership {
   [[nodiscard]] virtual bool rebalancing() const noexcept { return false; }
   /// Returns the additional topics whose metadata the group leader needs.
   [[nodiscard]] virtual std::set<std::string> groupTopics() const { return {}; }
+  /// Returns a number that grows whenever groupTopics() changes.
+  [[nodiscard]] virtual std::uint64_t groupTopicsVersion() const noexcept { return 0; }
   /// Returns the ids of the topics that the broker has assigned.
   [[nodiscard]] virtual std::vector<Uuid> topicIds() const { return {}; }
   /// Returns why a subscribed member is out of the group, if it is.

@@ -12,12 +12,6 @@ namespace {
 
 constexpr protocol::ApiKey kListOffsets = protocol::ApiKey::ListOffsets;
 
-/// Keeps the first error, which names all the topics that have its code.
-void addFailure(Error& first, const Error& error, const std::string& topic) {
-  if (!first) first = error;
-  if (first.code() == error.code()) first = client::withTopic(first, topic);
-}
-
 }  // namespace
 
 std::vector<LeaderQuery> queriesByLeader(const OffsetTargets& targets, const client::ClusterSnapshot& cluster,
@@ -62,6 +56,11 @@ FoundOffsets foundOffsets(const protocol::ListOffsetsResponse& response) {
   return found;
 }
 
+void OffsetQueries::Query::addFailure(const Error& error, const std::string& topic) {
+  if (!failed) failed = error;
+  if (failed.code() == error.code()) refused.topics.insert(topic);
+}
+
 void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore) {
   auto query = std::make_shared<Query>();
   query->remaining = std::move(targets);
@@ -77,7 +76,7 @@ void OffsetQueries::onClusterChanged(const client::ClusterSnapshot& cluster) {
     for (const auto& [partition, timestamp] : query->remaining) {
       const client::TopicMetadata* topic = cluster.topic(partition.topic);
       if (topic == nullptr || !client::refusesTopic(topic->error)) continue;
-      addFailure(query->failed, client::topicError(topic->error, topic->name), topic->name);
+      query->addFailure(client::topicError(topic->error, topic->name), topic->name);
     }
   }
 }
@@ -98,7 +97,9 @@ TimePoint OffsetQueries::run(TimePoint now) {
     const std::shared_ptr<Query> query = *at;
     if (query->failed || query->remaining.empty() || query->deadline <= now) {
       at = queries_.erase(at);
-      if (query->failed)
+      if (client::refusesTopic(query->failed.code()))
+        query->done(klamm::fail(query->failed.withDetails(query->refused)));
+      else if (query->failed)
         query->done(klamm::fail(query->failed));
       else if (query->remaining.empty())
         query->done(std::move(query->found));
@@ -164,7 +165,7 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
         stalls_.fail(partition, found.error, now);
         metadata_.requestUpdate(errorName(found.error));
       } else {
-        addFailure(query->failed, client::partitionError(found.error, "the offsets of", partition), partition.topic);
+        query->addFailure(client::partitionError(found.error, "the offsets of", partition), partition.topic);
       }
     }
   }

@@ -83,7 +83,11 @@ class OffsetQueries {
     TimePoint retryAt = {};
     std::size_t inFlight = 0;
     Error failed = {};
+    ErrorDetails refused = {};  ///< the topics that `failed` applies to
     Done done = {};
+
+    /// Keeps the first error, and all the topics that have its code.
+    void addFailure(const Error& error, const std::string& topic);
   };
   void send(const std::shared_ptr<Query>& query, TimePoint now);
   [[nodiscard]] std::string pendingReason(const TopicPartition& partition) const;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <set>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -93,19 +95,21 @@ Error partialCommitError(const OffsetCommits::Commit& commit) {
   return Error(ErrorCode::CommitFailed, "the consumer gave up partitions before their offsets could be committed");
 }
 
-/// Newer responses have only the topic's id.
-std::string nameOf(const OffsetCommits::Commit& commit, const std::string& name, const Uuid& topicId) {
-  const auto found = std::find_if(commit.topicIds.begin(), commit.topicIds.end(),
-                                  [&](const auto& entry) { return entry.second == topicId; });
-  return found == commit.topicIds.end() ? name : found->first.topic;
+/// Newer responses have only the topics' ids.
+void addTopicNames(const OffsetCommits::Commit& commit, protocol::OffsetCommitResponse& response) {
+  std::map<Uuid, std::string_view> names;
+  for (const auto& [partition, id] : commit.topicIds) names.try_emplace(id, partition.topic);
+  for (auto& topic : response.topics) {
+    const auto found = names.find(topic.topicId);
+    if (topic.name.empty() && found != names.end()) topic.name = found->second;
+  }
 }
 
 OffsetMap storedOffsets(const OffsetCommits::Commit& commit, const protocol::OffsetCommitResponse& response) {
   OffsetMap stored;
   for (const auto& topic : response.topics) {
-    const std::string name = nameOf(commit, topic.name, topic.topicId);
     for (const auto& partition : topic.partitions) {
-      const auto found = commit.offsets.find({name, partition.partitionIndex});
+      const auto found = commit.offsets.find({topic.name, partition.partitionIndex});
       if (partition.errorCode == ErrorCode::None && found != commit.offsets.end()) stored.insert(*found);
     }
   }
@@ -121,21 +125,22 @@ bool isUnknownTopic(ErrorCode code) {
 }
 
 /// Returns the overall error of a response.
-Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCommitResponse& response) {
+Error commitError(const protocol::OffsetCommitResponse& response) {
   Error first;
+  std::map<ErrorCode, ErrorDetails> refused;
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.errorCode == ErrorCode::None) continue;
-      const TopicPartition name{nameOf(commit, topic.name, topic.topicId), partition.partitionIndex};
+      const TopicPartition name{topic.name, partition.partitionIndex};
       Error error = client::partitionError(partition.errorCode, "committing", name);
-      if (error.code() == first.code()) first = client::withTopic(std::move(first), name.topic);
+      if (client::refusesTopic(error.code())) refused[error.code()].topics.insert(topic.name);
       // Report an error about one topic only if there is no other, since other errors affect the whole group.
       const bool isOutranked = first.code() == ErrorCode::TopicAuthorizationFailed ||
                                (isUnknownTopic(first.code()) && error.code() != ErrorCode::TopicAuthorizationFailed);
       if (!first || (isOutranked && error.code() != first.code())) first = std::move(error);
     }
   }
-  return first;
+  return refused.contains(first.code()) ? first.withDetails(std::move(refused.at(first.code()))) : first;
 }
 
 }  // namespace
@@ -170,23 +175,27 @@ void OffsetCommits::commit(Commit commit) {
   if (commit.untilDeadline)
     commit.awaitsCheckUntil =
         commit.givesUpOnDeletedTopics ? clock_.now() + settings_.requestTimeout : TimePoint::max();
+  // run() may not have been called since an earlier commit with a timeout of 0, which must not block this one.
+  if (blockingCommit_ && blockingCommit_->deadline <= clock_.now()) static_cast<void>(expire(clock_.now()));
+  expireBy(commit.deadline);
   commits_.push_back(std::make_shared<Commit>(std::move(commit)));
   // As in Java, a timeout of 0 still allows one attempt.
-  const TimePoint now = clock_.now();
-  if (const auto node = coordinator_.node(); node && commits_.back()->deadline <= now) sendQueued(*node, now);
+  if (const auto node = coordinator_.node()) sendQueued(*node, clock_.now());
 }
 
-void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<Lookup>(std::move(lookup))); }
+void OffsetCommits::lookUp(Lookup lookup) {
+  expireBy(lookup.deadline);
+  lookups_.push_back(std::make_shared<Lookup>(std::move(lookup)));
+}
 
 void OffsetCommits::release(const TopicPartitions* partitions) {
-  const auto trim = [partitions](Commit& commit) {
+  std::set<TopicPartition> released;
+  if (partitions != nullptr) released.insert(partitions->begin(), partitions->end());
+  const auto trim = [&](Commit& commit) {
     if (commit.committer == Committer::Standalone) return;
     const std::size_t before = commit.offsets.size();
-    if (partitions == nullptr) {
-      commit.offsets.clear();
-    } else {
-      for (const TopicPartition& partition : *partitions) commit.offsets.erase(partition);
-    }
+    std::erase_if(commit.offsets,
+                  [&](const auto& entry) { return partitions == nullptr || released.contains(entry.first); });
     commit.isIncomplete = commit.isIncomplete || commit.offsets.size() != before;
   };
   if (blockingCommit_) trim(*blockingCommit_);
@@ -203,12 +212,17 @@ void OffsetCommits::fail(const Error& reason) {
 }
 
 bool OffsetCommits::expire(TimePoint now) {
+  if (now < nextExpiry_) return false;
   std::vector<CommitPtr> commits;
   std::vector<LookupPtr> lookups;
   if (blockingCommit_ && blockingCommit_->deadline <= now) commits.push_back(std::exchange(blockingCommit_, nullptr));
   takeExpired(commits_, now, commits);
   takeExpired(sentLookups_, now, lookups);
   takeExpired(lookups_, now, lookups);
+  nextExpiry_ = blockingCommit_ ? blockingCommit_->deadline : TimePoint::max();
+  for (const CommitPtr& commit : commits_) expireBy(commit->deadline);
+  for (const LookupPtr& lookup : sentLookups_) expireBy(lookup->deadline);
+  for (const LookupPtr& lookup : lookups_) expireBy(lookup->deadline);
   for (const CommitPtr& commit : commits) {
     *commit->abandoned = true;
     finish(*commit, commit->untilDeadline
@@ -221,8 +235,7 @@ bool OffsetCommits::expire(TimePoint now) {
 }
 
 TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
-  TimePoint next = blockingCommit_ ? blockingCommit_->deadline : TimePoint::max();
-  for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
+  TimePoint next = nextExpiry_;
   const auto runAgainBy = [&](TimePoint deadline) {
     if (deadline > now) next = std::min(next, deadline);
   };
@@ -230,11 +243,7 @@ TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
     runAgainBy(commits_.front()->awaitsCheckUntil);
     runAgainBy(commits_.front()->retry.at);
   }
-  for (const LookupPtr& lookup : lookups_) {
-    next = std::min(next, lookup->deadline);
-    runAgainBy(lookup->retry.at);
-  }
-  for (const LookupPtr& lookup : sentLookups_) next = std::min(next, lookup->deadline);
+  for (const LookupPtr& lookup : lookups_) runAgainBy(lookup->retry.at);
   return next;
 }
 
@@ -248,7 +257,10 @@ TimePoint OffsetCommits::run(TimePoint now) {
   bool hasExpired = true;
   while (hasExpired) hasExpired = expire(now);
   if (commits_.empty() && lookups_.empty()) {
-    if (!blockingCommit_ && sentLookups_.empty()) lastError_ = {};
+    if (!blockingCommit_ && sentLookups_.empty()) {
+      lastError_ = {};
+      nextExpiry_ = TimePoint::max();
+    }
   } else if (const auto node = coordinator_.node()) {
     sendQueued(*node, now);
   } else if (isAnyDue(now)) {
@@ -322,7 +334,7 @@ protocol::OffsetCommitRequest OffsetCommits::requestFor(client::NodeId node, Com
 void OffsetCommits::finishOrAwaitCheck(const CommitPtr& commit) {
   commit->awaitsCheck = commit->isUndecided && clock_.now() < commit->awaitsCheckUntil && !*commit->abandoned;
   if (commit->awaitsCheck)
-    commits_.push_front(commit);  // later commits were blocked, so order is preserved
+    putBack(commit);
   else
     finish(*commit, partialCommitError(*commit));
 }
@@ -392,7 +404,8 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
 void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                                      Result<protocol::OffsetCommitResponse> response) {
   if (blockingCommit_ == commit) blockingCommit_.reset();
-  const Error error = response ? commitError(*commit, *response) : response.error();
+  if (response) addTopicNames(*commit, *response);
+  const Error error = response ? commitError(*response) : response.error();
   if (response) lastError_ = error;
   if (response && commit->stored) *commit->stored = storedOffsets(*commit, *response);
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
@@ -405,7 +418,9 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
     finishOrAwaitCheck(commit);
   else
     onCommitRefused(commit, generation, error, reaction);
-  hooks_.changed();
+  // The commits that this one has blocked must precede a release() that its caller makes next.
+  if (response && commit->untilDeadline && coordinator_.node() == node) sendQueued(node, clock_.now());
+  hooks_.changed(/*concernsMember=*/static_cast<bool>(error));
 }
 
 void OffsetCommits::backOff(Retry& retry) const {
@@ -413,9 +428,14 @@ void OffsetCommits::backOff(Retry& retry) const {
   retry.at = clock_.now() + settings_.backoff.after(retry.failures);
 }
 
+void OffsetCommits::putBack(const CommitPtr& commit) {
+  expireBy(commit->deadline);
+  commits_.push_front(commit);  // later commits were blocked, so order is preserved
+}
+
 void OffsetCommits::retry(const CommitPtr& commit) {
   backOff(commit->retry);
-  commits_.push_front(commit);  // later commits were blocked, so order is preserved
+  putBack(commit);
 }
 
 void OffsetCommits::onCommitRefused(const CommitPtr& pending, std::int32_t generation, const Error& error,
@@ -473,7 +493,7 @@ void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup) {
 
 void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& lookup,
                                      Result<protocol::OffsetFetchResponse> response) {
-  std::erase(sentLookups_, lookup);
+  if (const auto sent = std::ranges::find(sentLookups_, lookup); sent != sentLookups_.end()) sentLookups_.erase(sent);
   Result<OffsetMap> offsets = response ? committedOffsets(*response) : Result<OffsetMap>(klamm::fail(response.error()));
   if (response) lastError_ = offsets ? Error() : offsets.error();
   if (!offsets) lookupLog_.fail(client::StallLog::Subject(group_), offsets.error(), clock_.now(), {.node = node});
@@ -484,13 +504,14 @@ void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& looku
              client::isRetriableFailure(reaction)) {
     if (reaction == Reaction::FindCoordinator) coordinator_.markUnknown(node);
     backOff(lookup->retry);
+    expireBy(lookup->deadline);
     lookups_.push_front(lookup);
   } else {
     if (client::isAuthenticationFailure(offsets.error()))
       coordinator_.markUnknown(node);  // it cannot tell us of a move
     finish(*lookup, std::move(offsets));
   }
-  hooks_.changed();
+  hooks_.changed(/*concernsMember=*/true);
 }
 
 }  // namespace klamm::consumer

@@ -3,6 +3,7 @@
 
 #include <klamm/detail/consumer_backend.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -98,12 +99,14 @@ class OffsetCommits {
     /// See SubscriptionState::validityOf().
     std::function<OffsetValidity(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> validity = {};
     std::function<void(TimePoint sentAt)> responded = {};  ///< an OffsetCommit request has a response
-    std::function<void()> changed = {};                    ///< run() has something to do
+    /// run() has something to do. Only a successful commit is sure not to concern the rest of the member.
+    std::function<void(bool concernsMember)> changed = {};
   };
 
   OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
                 GroupCoordinatorLink& coordinator, const Clock& clock, const Log& log, Hooks hooks);
 
+  /// Sends the commit at once if it can, so that it precedes a later release() or leave. Call run() afterwards.
   void commit(Commit commit);
   void lookUp(Lookup lookup);
   /// The member has given up these partitions, or all of them if the pointer is null.
@@ -119,6 +122,7 @@ class OffsetCommits {
   using CommitPtr = std::shared_ptr<Commit>;
   using LookupPtr = std::shared_ptr<Lookup>;
 
+  void expireBy(TimePoint deadline) noexcept { nextExpiry_ = std::min(nextExpiry_, deadline); }
   /// Fails the operations whose deadline has passed. Returns true if there were any.
   [[nodiscard]] bool expire(TimePoint now);
   [[nodiscard]] TimePoint nextDeadline(TimePoint now) const;
@@ -137,6 +141,7 @@ class OffsetCommits {
   void onCommitRefused(const CommitPtr& commit, std::int32_t generation, const Error& error, client::Reaction reaction);
   void backOff(Retry& retry) const;
   void retry(const CommitPtr& commit);
+  void putBack(const CommitPtr& commit);
   void sendLookup(client::NodeId node, const LookupPtr& lookup);
   void onLookupResponse(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
   [[nodiscard]] Error memberError(const Commit& commit) const;
@@ -152,7 +157,8 @@ class OffsetCommits {
   client::StallLog lookupLog_;
   std::deque<CommitPtr> commits_;
   std::deque<LookupPtr> lookups_;
-  std::vector<LookupPtr> sentLookups_;
+  std::deque<LookupPtr> sentLookups_;
+  TimePoint nextExpiry_ = TimePoint::max();  ///< no operation expires earlier, so run() need not visit them all
   CommitPtr blockingCommit_;  ///< the retriable commit in flight; it blocks later commits until it is abandoned
   Error lastError_;           ///< the error in the coordinator's last response; it explains a timeout
   Lifetime lifetime_;

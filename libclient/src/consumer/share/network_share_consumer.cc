@@ -4,6 +4,7 @@
 #include <klamm/serializer.h>
 
 #include <algorithm>
+#include <bit>
 #include <exception>
 #include <iterator>
 #include <stop_token>
@@ -338,7 +339,8 @@ void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit
     const bool joins = isPoll && shared_.needsJoin;
     const bool fetches = isPoll && held_.empty() && shared_.acquired.empty() && !shared_.wantsRecords;
     if (!joins && !fetches && unsent_.empty() && !isRunDue_) return;
-    shared_.outgoing.reserve(shared_.outgoing.size() + unsent_.size());
+    shared_.outgoing.reserve(std::bit_ceil(shared_.outgoing.size() + unsent_.size()));
+    const bool isRunPosted = !shared_.outgoing.empty() && !isRunDue_;
     if (joins) {
       shared_.subscription = topics_;
       shared_.needsJoin = false;
@@ -352,6 +354,7 @@ void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit
       shared_.outgoing.push_back(std::move(acknowledgements));
     }
     unsent_.clear();
+    if (isRunPosted) return;
   }
   postRun();
 }

@@ -57,6 +57,7 @@ Status SubscriptionState::subscribe(std::set<std::string> topics) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Topics) return mixedSubscriptionError("subscribe");
   type_ = SubscriptionType::Topics;
   topics_ = std::move(topics);
+  ++topicsVersion_;
   markLeaving();
   isNew_ = true;
   return {};
@@ -69,6 +70,7 @@ Status SubscriptionState::subscribePattern(const std::string& regex) {
   matches_ = std::move(matches);
   type_ = SubscriptionType::Pattern;
   topics_.clear();
+  ++topicsVersion_;
   isNew_ = true;
   return {};
 }
@@ -92,6 +94,7 @@ Status SubscriptionState::assignByUser(const TopicPartitions& partitions) {
 void SubscriptionState::unsubscribe() {
   type_ = SubscriptionType::None;
   topics_.clear();
+  ++topicsVersion_;
   pattern_.clear();
   matches_ = nullptr;
   brokerPattern_.clear();
@@ -140,6 +143,7 @@ bool SubscriptionState::matchTopics(const std::vector<std::string>& all) {
   }
   if (matched == topics_) return false;
   topics_ = std::move(matched);
+  ++topicsVersion_;
   return true;
 }
 

@@ -74,6 +74,8 @@ class SubscriptionState {
   [[nodiscard]] bool isNew() const noexcept { return isNew_; }
 
   [[nodiscard]] const std::set<std::string>& topics() const noexcept { return topics_; }
+  /// Returns a number that grows whenever topics() changes.
+  [[nodiscard]] std::uint64_t topicsVersion() const noexcept { return topicsVersion_; }
   /// Subscribes to the topics in `all` that match the pattern. Returns true if the subscription changed.
   bool matchTopics(const std::vector<std::string>& all);
   [[nodiscard]] bool isSubscribedTo(const std::string& regex) const;
@@ -167,6 +169,7 @@ class SubscriptionState {
 
   SubscriptionType type_ = SubscriptionType::None;
   std::set<std::string> topics_;
+  std::uint64_t topicsVersion_ = 0;
   std::string pattern_;
   TopicMatcher matches_;  ///< of pattern_
   std::string brokerPattern_;
