@@ -72,6 +72,7 @@ void serveShareSession(const Context& context, protocol::ShareFetchRequest reque
   call->request = std::move(request);
   call->onlyAcknowledges = !std::is_same_v<Response, protocol::ShareFetchResponse>;
   call->mayRead = [context](std::string_view topic) { return mayReadTopic(context, topic); };
+  call->hasClientEnded = [context] { return context.request.hasClientEnded(); };
   call->connection = context.request.whenClosed;
   call->respond = [context, reply = sharedReply, finish](protocol::ShareFetchResponse fetched) {
     Response response = finish(context, std::move(fetched));

@@ -397,6 +397,7 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
   context.received = received_;
   context.authorizer = server_->authorizer_;
   context.whenClosed = whenClosed_;
+  context.connection = connection_;
   context.size = request.body.size();
   return context;
 }

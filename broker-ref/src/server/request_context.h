@@ -57,6 +57,13 @@ struct RequestContext {
   const Authorizer* authorizer = nullptr;  ///< null allows all
   /// Expires when the connection closes. A function that a handler has stored there is then called on the loop.
   std::weak_ptr<std::function<void()>> whenClosed = {};
+  std::weak_ptr<const net::Connection> connection = {};
+
+  /// Returns true if the client has closed its end, which goes unnoticed while a request waits. Makes a system call.
+  [[nodiscard]] bool hasClientEnded() const {
+    const auto open = connection.lock();
+    return open != nullptr && open->hasPeerEnded();
+  }
 
   /// Returns whether the client may perform the operation, and logs a denial. Threading: the loop.
   [[nodiscard]] bool allows(Operation operation, ResourceType type, std::string_view name) const {

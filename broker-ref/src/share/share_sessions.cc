@@ -321,6 +321,9 @@ bool ShareSessions::tryComplete(ShareCall& call) {
   if (call.error == ErrorCode::ShareSessionLimitReached) return hasTimedOut;  // or the client would spin
   if (call.sources.empty() || call.session.expired()) return true;
   if (call.request.minBytes > 1 && !hasTimedOut && !hasMinBytes(call)) return false;
+  // The fetches of dead members would each use up one of a record's deliveries.
+  const auto hasRecords = [](const ShareCall::Source& source) { return source.driver->hasRecords(); };
+  if (std::ranges::any_of(call.sources, hasRecords) && call.hasClientEnded()) return true;
   const bool hasResult = acquire(call);
   if (hasResult) return true;
   const auto isLoading = [](const ShareCall::Source& source) { return source.driver->isLoading(); };

@@ -33,6 +33,7 @@ struct ShareCall {
   protocol::ShareFetchRequest request = {};  ///< with a group id and a member id
   bool onlyAcknowledges = false;
   std::function<bool(std::string_view topic)> mayRead = {};
+  std::function<bool()> hasClientEnded = {};
   ConnectionHook connection = {};
   coordinator::Respond<protocol::ShareFetchResponse> respond = {};
 

@@ -46,6 +46,18 @@ TEST_F(ShareFetch, TheEndOfASessionReleasesItsRecordsToAWaitingFetch) {
   EXPECT_THAT(acquire(alice_), ElementsAre(offsets(4, 9).onDelivery(3)));
 }
 
+TEST_F(ShareFetch, TheWaitingFetchOfAClosedConnectionUsesUpNoDelivery) {
+  if (isKafka()) return;  // see docs/deviations.md
+  createGroupWithTenRecords();
+  ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
+  ASSERT_TRUE(acquiresNothing(bob_));
+  sendFetch(bob_, /*waitMs=*/20'000);
+  ASSERT_TRUE(acquiresNothing(alice_));
+  dropConnection(bob_);
+  appendBatch(/*records=*/1);
+  EXPECT_THAT(acquire(alice_), ElementsAre(offsets(10, 10)));
+}
+
 TEST_F(ShareFetch, OldConnection) {
   createGroupWithTenRecords();
   ASSERT_THAT(acquire(alice_), ElementsAre(offsets(0, 9)));
