@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "protocol/decode_limits.h"
 
 namespace klamm::broker {
 namespace {
@@ -13,6 +14,8 @@ using protocol::AddPartitionsToTxnResponse;
 
 /// Bounds the appends that one response triggers without yielding to the loop.
 constexpr std::size_t kWritesPerVerification = 200;
+/// A write takes up to three entries: its partition's, its topic's and its transaction's.
+constexpr std::size_t kWritesPerRequest = protocol::kMaxRequestEntries / 4;
 
 [[nodiscard]] ErrorCode errorForWriter(ErrorCode error) noexcept {
   if (error == ErrorCode::ProducerFenced) return ErrorCode::InvalidProducerEpoch;
@@ -66,6 +69,7 @@ void TransactionVerifier::verify(const std::string& transactionalId, const Write
 
 void TransactionVerifier::dispatch() {
   std::map<std::int32_t, PendingVerifications> ready;
+  std::map<std::int32_t, std::size_t> writeCounts;
   const TimePoint now = loop_.now();
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     const auto current = next++;
@@ -75,7 +79,8 @@ void TransactionVerifier::dispatch() {
       continue;
     }
     const std::int32_t coordinator = peers_.coordinatorOf(id);
-    if (busy_.contains(coordinator)) continue;
+    if (busy_.contains(coordinator) || writeCounts[coordinator] >= kWritesPerRequest) continue;
+    writeCounts[coordinator] += queue.front().writes.size();
     ready[coordinator].emplace(id, std::move(queue.front()));
     queue.pop_front();
     if (queue.empty()) waiting_.erase(current);

@@ -3,11 +3,14 @@
 #include <list>
 
 #include "base/check.h"
+#include "protocol/decode_limits.h"
 
 namespace klamm::broker::share {
 namespace {
 
 constexpr Millis kStateRetryTimeout{10'000};
+/// Keeps each request within the peer's limit, with room for the call that exceeds this number.
+constexpr std::size_t kEntriesPerFlush = protocol::kMaxRequestEntries / 2;
 
 /// Returns the broker that coordinates a share partition, or -1.
 std::int32_t coordinatorOf(const ShareKey& key, const image::ClusterImage& image) {
@@ -41,7 +44,8 @@ void StateRequestQueue<Request>::flush() {
   if (image->topic(coordinator::ShareShard::kTopic) == nullptr) environment_.createStateTopic();
   std::map<std::pair<std::int32_t, std::string_view>, Calls> remote;  // by broker and group
   const TimePoint now = environment_.loop.now();
-  while (!queued_.empty() && queued_.begin()->first <= now &&
+  std::size_t entries = 0;
+  while (!queued_.empty() && queued_.begin()->first <= now && entries < kEntriesPerFlush &&
          environment_.loop.now() < now + coordinator::kYieldInterval) {
     const std::shared_ptr<Call> call = queued_.begin()->second;
     queued_.erase(queued_.begin());
@@ -53,6 +57,8 @@ void StateRequestQueue<Request>::flush() {
       local_.serve<Request>(call->key, std::span(&call->data, 1), lifetime_.guard(onResults));
     } else {
       remote[{broker, call->key.group.text()}].push_back(call);
+      entries += 2;  // the topic and the partition
+      if constexpr (std::is_same_v<Request, coordinator::WriteState>) entries += call->data.stateBatches.size();
     }
   }
   for (const auto& [destination, calls] : remote) sendTo(destination.first, calls);

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "protocol/decode_limits.h"
 #include "unit/replica/replica_manager_fixture.h"
 
 namespace klamm::broker {
@@ -66,6 +67,16 @@ TEST_F(TransactionGateTest, LooksUpTheCoordinatorOnceForEachRequestHoweverManyWr
   for (; !coordinator_.requests.empty(); ++requests) respond(ErrorCode::TransactionAbortable);
   EXPECT_EQ(outcomes_, std::vector(kWrites, ErrorCode::TransactionAbortable));
   EXPECT_EQ(coordinator_.lookups, requests);
+}
+
+TEST_F(TransactionGateTest, ARequestStaysWithinThePeersEntryLimit) {
+  for (std::size_t i = 0; i < protocol::kMaxRequestEntries; ++i) verify(std::to_string(i / 200), 7);
+  loop_.runPosted();
+  while (!coordinator_.requests.empty()) {
+    EXPECT_LT(coordinator_.requests[0].first.transactions.size() * 200, protocol::kMaxRequestEntries);
+    respond(ErrorCode::None);
+  }
+  EXPECT_EQ(outcomes_.size(), protocol::kMaxRequestEntries);
 }
 
 TEST_F(TransactionGateTest, ARetryDelaysOnlyItsOwnTransaction) {

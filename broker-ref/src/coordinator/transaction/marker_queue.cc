@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "protocol/decode_limits.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -12,6 +13,8 @@ constexpr Millis kMaxBackoff{250};
 constexpr int kFailuresPerWarning = 100;
 /// Each completion writes a record, so a long list yields to the loop.
 constexpr std::size_t kCompletionsPerTurn = 200;
+/// A partition takes up to three entries: its own, its topic's and its marker's.
+constexpr std::size_t kPartitionsPerMarkerRequest = protocol::kMaxRequestEntries / 4;
 
 }  // namespace
 
@@ -67,6 +70,8 @@ void MarkerQueue::route(std::uint64_t jobId, PendingJob& pending, std::int32_t c
     if (!leader) return true;  // its topic was deleted
     if (*leader < 0 || busy_.contains(*leader)) return false;
     MarkerRequest& outgoing = requests[*leader];
+    if (outgoing.partitionCount == kPartitionsPerMarkerRequest) return false;  // the response dispatches the rest
+    ++outgoing.partitionCount;
     const auto [sent, isFirst] = outgoing.byProducer.try_emplace(transaction.producer.id, SentMarker{jobId});
     if (isFirst) {
       ++pending.inFlight;

@@ -51,6 +51,7 @@ class MarkerQueue {
   struct MarkerRequest {
     protocol::WriteTxnMarkersRequest request;
     std::map<std::int64_t, SentMarker> byProducer;
+    std::size_t partitionCount = 0;
   };
 
   void dispatch();
