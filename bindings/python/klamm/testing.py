@@ -20,7 +20,7 @@ import tempfile
 import time
 import warnings
 import weakref
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Self
 
 from . import Admin, ConfigResource, ConfigResourceType, Consumer, ConsumerRecord, NewTopic, OffsetSpec, Producer
@@ -34,6 +34,7 @@ from ._types import Config, Data, Headers
 __all__ = ["Cluster", "Faults", "Kit", "Peer", "ProgramError", "RecordedRequest", "RequestFilter"]
 
 _RETRY_MS = 10
+_REQUEST_TIMEOUT_MS = 2000
 _HOUR = 3600
 _START_AND_STOP_TIMEOUT = 60
 
@@ -53,14 +54,16 @@ class ProgramError(AssertionError):
 class _Call:
     """The client settings and the deadline of one call. It makes new clients, so that their metadata is never stale."""
 
-    def __init__(self, config: Config, timeout: float) -> None:
+    def __init__(self, config: Config, timeout: float, check_open: Callable[[], None]) -> None:
+        check_open()
+        self._check_open = check_open
         self.timeout = min(_arguments.seconds("timeout", timeout, TIMEOUT), _HOUR)
         self._end = monotonic() + self.timeout
         self.config = {
             **config,
             "client.id": "klamm-fault-injector",  # the nodes apply no link or request fault to it
             "retry.backoff.ms": _RETRY_MS,
-            "request.timeout.ms": 2000,  # moves on from a paused node
+            "request.timeout.ms": _REQUEST_TIMEOUT_MS,  # moves on from a paused node
         }
 
     def reader(self, uncommitted: bool) -> Consumer:
@@ -79,6 +82,7 @@ class _Call:
         return max(self._end - monotonic(), 5)
 
     def check(self, state: str) -> None:
+        self._check_open()
         if monotonic() >= self._end:
             raise errors.KafkaTimeoutError(f"{state} (waited {self.timeout:g} s)")
 
@@ -90,18 +94,21 @@ class _Call:
                 time.sleep(_RETRY_MS / 1000)
             return consumer.end_offsets(partitions, timeout=self.left())
 
-    def unacknowledged(self, admin: Admin, reader: Consumer, group: str, part: TopicPartition) -> str | None:
-        """Describes what a share group has left to do in a partition. Returns None if there is nothing."""
-        at = admin.list_share_group_offsets(group, timeout=self.left()).get(part)
-        if at and at.error:
-            raise at.error
-        if at and at.lag == 0:
-            return None
-        # The lag also counts markers and aborted records, until a member fetches past them.
-        start = at.start_offset if at else None
-        if not self.has_records_from(admin, reader, part, start or 0):
-            return None
-        return f"a lag of {at.lag}" if at and at.lag is not None else "no start offset"
+    def unacknowledged(self, admin: Admin, reader: Consumer, group: str, parts: list[TopicPartition]) -> str | None:
+        """Describes the first partition that a share group has not finished, and removes those before it."""
+        offsets = admin.list_share_group_offsets(group, timeout=self.left())
+        while parts:
+            part = parts[0]
+            at = offsets.get(part)
+            if at and at.error:
+                raise at.error
+            lag, start = (at.lag, at.start_offset) if at else (None, None)
+            # The lag also counts markers and aborted records, until a member fetches past them.
+            if lag != 0 and self.has_records_from(admin, reader, part, start or 0):
+                state = "no start offset" if lag is None else f"a lag of {lag}"
+                return f"{state} in {part.topic}-{part.partition}"
+            del parts[0]
+        return None
 
     def has_records_from(self, admin: Admin, reader: Consumer, part: TopicPartition, offset: int) -> bool:
         """Returns False if `reader` finds no record from `offset` on, and no open transaction hides any."""
@@ -156,8 +163,12 @@ class Kit(Faults):
         new = NewTopic(topic, partitions=partitions, replication_factor=replication_factor, configs=configs)
         with Admin(call.config) as admin:
             admin.create_topics([new], validate_only=True, timeout=call.left())
-            with contextlib.suppress(errors.TopicExistsError):  # a slow request was sent twice
+            start = monotonic()
+            try:
                 admin.create_topics([new], timeout=call.left())
+            except errors.TopicExistsError:
+                if monotonic() - start < _REQUEST_TIMEOUT_MS / 1000:  # otherwise the request was sent twice
+                    raise
         call.end_offsets(topic)
 
     def create_share_group(self, group: str, topics: Iterable[str], *, timeout: float = TIMEOUT) -> None:
@@ -213,10 +224,12 @@ class Kit(Faults):
         ends = call.end_offsets(topic)
         found: list[ConsumerRecord] = []
         with call.reader(_arguments.instance("uncommitted", uncommitted, bool)) as consumer:
-            consumer.assign(list(ends))
+            unread = list(ends)
+            consumer.assign(unread)
             while True:
-                ends = {part: end for part, end in ends.items() if consumer.position(part, timeout=call.left()) < end}
-                if ends:
+                while unread and consumer.position(unread[-1], timeout=call.left()) >= ends[unread[-1]]:
+                    unread.pop()
+                if unread:
                     call.check(f"cannot read topic {topic} to its end: a transaction may be open")
                 elif len(found) < at_least:
                     call.check(f"topic {topic} has {len(found)} of {at_least} records")
@@ -261,10 +274,9 @@ class Kit(Faults):
         with Admin(call.config) as admin:
             isolation = admin.describe_configs([resource], timeout=call.left())[resource].get("share.isolation.level")
             with call.reader(uncommitted=not isolation or isolation.value != "read_committed") as reader:
-                for part in partitions:
-                    while state := call.unacknowledged(admin, reader, group, part):
-                        call.check(f"share group {group} has {state} in {topic}-{part.partition}")
-                        time.sleep(_RETRY_MS / 1000)
+                while partitions and (state := call.unacknowledged(admin, reader, group, partitions)):
+                    call.check(f"share group {group} has {state}")
+                    time.sleep(_RETRY_MS / 1000)
 
     def run_scenario(self, commands: str) -> str:
         if not self.fault_url:
@@ -283,7 +295,10 @@ class Kit(Faults):
         raise kinds.get(response.status, errors.IllegalStateError)(output.strip())
 
     def _call(self, timeout: float) -> _Call:
-        return _Call(self._config, timeout)
+        return _Call(self._config, timeout, self._check_open)
+
+    def _check_open(self) -> None:
+        """Does nothing, because only a Cluster can be closed."""
 
 
 class _Tool:
@@ -498,10 +513,6 @@ class Cluster(Kit):
     def _check_open(self) -> None:
         if not self._finalizer.alive:  # another cluster may have the ports by now
             raise errors.ClosedError("the cluster is closed")
-
-    def _call(self, timeout: float) -> _Call:
-        self._check_open()
-        return super()._call(timeout)
 
 
 def _raw(text: str | os.PathLike[str]) -> str:

@@ -19,6 +19,7 @@ namespace {
 using Reader = Consumer<std::string, std::string>;
 
 constexpr Millis kRetryInterval{10};
+constexpr Millis kKitRequestTimeout{2000};
 
 /// The client settings and the deadline of one call.
 class TestKitCall {
@@ -27,7 +28,7 @@ class TestKitCall {
     throwIfError(checkTimeout(timeout));
     config_.set("client.id", std::string(faults::kInjectorClientId));
     config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
-    config_.set("request.timeout.ms", "2000");  // moves on from a paused node
+    config_.set("request.timeout.ms", std::to_string(kKitRequestTimeout.count()));  // moves on from a paused node
   }
 
   [[nodiscard]] Config config() const { return config_; }
@@ -111,9 +112,11 @@ void Embedded::createTopic(const std::string& topic, const TopicOptions& options
                          .configs = options.configs};
   Admin admin(call.config());
   admin.createTopics({created}, {.timeout = call.left(), .validateOnly = true}).all.get();
+  const TimePoint start = systemClock().now();
   try {
     admin.createTopics({created}, {.timeout = call.left()}).all.get();
-  } catch (const TopicExistsException&) {  // a slow request was sent twice
+  } catch (const TopicExistsException&) {
+    if (systemClock().now() - start < kKitRequestTimeout) throw;  // otherwise the request was sent twice
   }
   (void)call.endOffsets(topic);
 }
@@ -154,9 +157,10 @@ std::vector<StoredRecord> Embedded::records(const std::string& topic, const Read
   for (const auto& end : ends) partitions.push_back(end.first);
   Reader consumer = call.reader(options.uncommitted);
   consumer.assign(partitions);
+  const auto isUnread = [&](const auto& end) { return consumer.position(end.first, call.left()) < end.second; };
   std::vector<StoredRecord> found;
   while (true) {
-    std::erase_if(ends, [&](const auto& end) { return consumer.position(end.first, call.left()) >= end.second; });
+    ends.erase(ends.begin(), std::ranges::find_if(ends, isUnread));
     if (ends.empty() && found.size() >= options.atLeast) break;
     call.check(ends.empty() ? fmt::format("topic {} has {} of {} records", topic, found.size(), options.atLeast)
                             : fmt::format("cannot read topic {} to its end: a transaction may be open", topic));
@@ -190,22 +194,24 @@ std::int64_t Embedded::awaitCommitted(const std::string& group, const std::strin
 
 void Embedded::awaitAcknowledged(const std::string& group, const std::string& topic, Millis timeout) const {
   const TestKitCall call(clientConfig(), timeout);
-  const auto ends = call.endOffsets(topic);
+  auto ends = call.endOffsets(topic);
+  std::erase_if(ends, [](const auto& end) { return end.second == 0; });
   Admin admin(call.config());
   Reader reader = call.reader(/*uncommitted=*/!readsCommitted(admin, group, call));
-  for (const auto& [partition, end] : ends) {
-    if (end == 0) continue;
-    while (true) {
-      const auto listed = admin.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()});
-      ShareGroupOffsets offsets = listed.values.at(group).get();
+  while (!ends.empty()) {
+    const auto listed = admin.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()});
+    ShareGroupOffsets offsets = listed.values.at(group).get();
+    for (; !ends.empty(); ends.erase(ends.begin())) {
+      const TopicPartition& partition = ends.begin()->first;
       const SharePartitionOffsetInfo& at = offsets[partition];
-      if (at.lag == 0) break;
+      if (at.lag == 0) continue;
       throwIfError(at.error);
       // The lag also counts markers and aborted records, until a member fetches past them.
-      if (!hasRecordsFrom(reader, admin, partition, at.startOffset.value_or(0), call)) break;
+      if (!hasRecordsFrom(reader, admin, partition, at.startOffset.value_or(0), call)) continue;
       call.check(fmt::format("share group {} has {} in {}", group,
                              at.lag ? fmt::format("a lag of {}", *at.lag) : "no start offset", partition.toString()));
       std::this_thread::sleep_for(kRetryInterval);
+      break;
     }
   }
 }

@@ -4,6 +4,7 @@ import concurrent.futures
 import os
 import re
 import threading
+from unittest import mock
 
 import aiokafka
 import confluent_kafka
@@ -111,6 +112,45 @@ def test_the_kit_writes_and_reads_a_secured_cluster_without_touching_the_faults(
     with klamm.Admin(kafka.client_config("abe")) as admin:
         names = [pytest.raises(klamm.KafkaError, admin.create_topics, [klamm.NewTopic(t)]).value.name for t in "uv"]
     assert names == ["POLICY_VIOLATION", "TOPIC_AUTHORIZATION_FAILED"]
+
+
+def spy(owner, method):
+    return mock.patch.object(owner, method, autospec=True, side_effect=getattr(owner, method))
+
+
+def test_the_work_of_reading_is_linear_in_the_partitions(kafka):
+    kafka.create_topic("t", 20)
+    for partition in range(20):
+        kafka.produce("t", ["a"] * 500, partition=partition)
+    with spy(klamm.Consumer, "position") as position, spy(klamm.Consumer, "poll") as poll:
+        assert len(kafka.records("t")) == 20 * 500
+    assert position.call_count <= 20 + poll.call_count
+
+
+def test_the_offsets_of_a_finished_share_group_are_listed_once(kafka):
+    kafka.create_topic("t", 3)
+    for partition in range(3):
+        kafka.produce("t", ["a"], partition=partition)
+    with klamm.Admin(kafka.client_config()) as admin:
+        admin.alter_share_group_offsets("g", {klamm.TopicPartition("t", p): int(p != 1) for p in range(3)})
+        pytest.raises(TimeoutError, kafka.await_acknowledged, "g", "t", timeout=0).match("a lag of 1 in t-1")
+        admin.alter_share_group_offsets("g", {klamm.TopicPartition("t", 1): 1})
+    with spy(klamm.Admin, "list_share_group_offsets") as listing:
+        kafka.await_acknowledged("g", "t")
+    assert listing.call_count == 1
+
+
+def test_create_topic_fails_if_another_caller_wins_after_the_validation(kafka, monkeypatch):
+    create = klamm.Admin.create_topics
+    monkeypatch.setattr(klamm.Admin, "create_topics", lambda admin, topics, **_: create(admin, topics))
+    pytest.raises(errors.TopicExistsError, kafka.create_topic, "t")
+
+
+def test_closing_a_cluster_ends_a_wait_for_records(monkeypatch):
+    with testing.Cluster() as cluster:
+        cluster.create_topic("t")
+        monkeypatch.setattr(klamm.Consumer, "poll", lambda *_: cluster.close() or [])
+        pytest.raises(errors.ClosedError, cluster.records, "t", at_least=1, timeout=5)
 
 
 @pytest.mark.kafka(tls=True)
