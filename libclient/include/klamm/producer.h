@@ -71,7 +71,7 @@ class Producer {
   /// For internal use only. To test your code, use the embedded broker.
   explicit Producer(std::unique_ptr<detail::ProducerBackend> backend, ProducerOptions<K, V> options = {});
   /// Closes the producer, blocking for up to delivery.timeout.ms. Inside a callback it does not block, and queued
-  /// records are still delivered.
+  /// records are still delivered. A later exit() or return from main() waits for them.
   ~Producer() = default;
   /// Calls on a moved-from producer throw IllegalStateException, except close(), which does nothing.
   Producer(Producer&&) noexcept = default;
@@ -83,7 +83,9 @@ class Producer {
   ///
   /// Blocks for up to max.block.ms if the topic's metadata is missing or buffer.memory is full. If that wait fails or
   /// the record is too large, the callback runs immediately on this thread. Such errors include RequestTimedOut,
-  /// BufferExhausted, MessageTooLarge, TopicAuthorizationFailed and InvalidTopicException.
+  /// BufferExhausted, MessageTooLarge, TopicAuthorizationFailed and InvalidTopicException. If such a callback keeps
+  /// sending records that fail in this way, the producer ends the recursion: it reports the next failure on the I/O
+  /// thread, after retry.backoff.ms.
   ///
   /// Throws IllegalStateException after close(), and IllegalArgumentException for a negative partition or timestamp.
   /// Exceptions from a Serializer propagate to the caller.

@@ -301,6 +301,74 @@ TEST_F(ProducerApi, CallbackMayDestroyProducerWithoutLosingRecords) {
   EXPECT_EQ(other.get().partition, 1);
 }
 
+TEST_F(ProducerApi, ExitWaitsForAProducerThatItsCallbackDestroyed) {
+  settings.linger = 0ms;
+  settings.deliveryTimeout = 1h;
+  const auto run = [this](bool exitsInCallback) {
+    static std::atomic<int> delivered = 0;
+    static_cast<void>(std::atexit([] { std::_Exit(delivered); }));
+    std::optional producer(start());
+    std::promise<void> destroyed;
+    client->loop().post([&] {
+      producer->send({.topic = "t"}, [](const auto&, const Error& error) { delivered += error ? 0 : 1; });
+      client->network().hold = true;
+      client->loop().schedule(client->loop().now() + 100ms, [this] { client->network().respondToHeld(); });
+      producer.reset();
+      if (exitsInCallback) std::exit(0);
+      destroyed.set_value();
+    });
+    destroyed.get_future().get();
+    std::exit(0);
+  };
+  EXPECT_EXIT(run(false), testing::ExitedWithCode(1), "");
+  EXPECT_EXIT(run(true), testing::ExitedWithCode(0), "") << "the I/O thread must not wait for itself";
+}
+
+TEST_F(ProducerApi, ACallbackMayResendUntilTheBufferHasRoom) {
+  settings.batchSize = 1000;
+  settings.bufferMemory = 1000;
+  settings.linger = settings.maxBlock = 0ms;
+  settings.retryBackoff = 1ms;
+  const ProducerRecord<std::string, std::string> record{.topic = "t", .partition = 0, .value = std::string(700, 'x')};
+  auto producer = start();
+  client->network().hold = true;
+  producer.send(record, nullptr);
+  int failuresOnLoop = 0;
+  std::promise<void> delivered;
+  const std::function<void()> send = [&] {
+    producer.send(record, [&](const auto&, const Error& error) {
+      if (client->loop().runsHere() && ++failuresOnLoop == 5) client->network().respondToHeld();
+      if (error.retriable()) send();
+      if (!error) delivered.set_value();
+    });
+  };
+  send();
+  EXPECT_EQ(delivered.get_future().wait_for(30s), std::future_status::ready);
+  producer.close();
+}
+
+TEST_F(ProducerApi, ADelayedFailureIsReportedOnceHoweverTheProducerEnds) {
+  settings.retryBackoff = 1h;
+  for (const std::string_view end : {"close", "closeAsync", "failure"}) {
+    auto producer = start();
+    std::vector<ErrorCode> codes;
+    std::promise<void> sent;
+    client->loop().post([&] {
+      producer.send({.topic = "missing"}, [&](const auto&, const Error&) {
+        producer.send({.topic = "missing"}, [&](const auto&, const Error& error) { codes.push_back(error.code()); });
+      });
+      sent.set_value();
+    });
+    sent.get_future().get();
+    EXPECT_THROW(producer.flush(1ms), TimeoutException);
+    if (end == "closeAsync") producer.closeAsync({}, 0ms);
+    if (end == "failure") client->reportFailure(ErrorCode::Cancelled);
+    if (end == "closeAsync") producer.flush();
+    producer.close();
+    EXPECT_THAT(codes, ElementsAre(ErrorCode::RequestTimedOut)) << end;
+  }
+}
+
 TEST_F(ProducerApi, SendToUnknownTopicInsideCallbackFailsWithoutBlocking) {
   settings.maxBlock = 10s;
   auto producer = start();
@@ -434,6 +502,29 @@ TEST_F(ProducerApi, CloseInACallbackSendsNoFurtherRecord) {
   client->network().respondToHeld();
   EXPECT_THROW(second.get(), IllegalStateException);
   EXPECT_EQ(client->network().requests, 1U);
+}
+
+TEST(ProducerWithoutBroker, CloseAsyncEndsASendThatWaitsForMetadata) {
+  Producer<std::string, std::string> producer{{{"bootstrap.servers", "127.0.0.1:1"}}};
+  auto sent = std::async(std::launch::async, [&] { producer.send({.topic = "t"}).get(); });
+  EXPECT_EQ(sent.wait_for(100ms), std::future_status::timeout);
+  producer.closeAsync({});
+  EXPECT_EQ(sent.wait_for(20s), std::future_status::ready);
+  EXPECT_THROW(sent.get(), IllegalStateException);
+}
+
+TEST(ProducerWithoutBroker, AWaitForMetadataTimesOutWhileACallbackBlocks) {
+  std::promise<void> blocked;
+  std::promise<void> returned;
+  Producer<std::string, std::string> producer{{{"bootstrap.servers", "127.0.0.1:1"}, {"max.block.ms", "50"}}};
+  producer.sendOrQueue({.topic = "t"}, [&](const auto&, const Error&) {
+    blocked.set_value();
+    EXPECT_EQ(returned.get_future().wait_for(20s), std::future_status::ready);
+  });
+  blocked.get_future().get();
+  EXPECT_THROW(producer.send({.topic = "other"}).get(), TimeoutException);
+  EXPECT_THROW(static_cast<void>(producer.partitionsFor("other")), TimeoutException);
+  returned.set_value();
 }
 
 TEST_F(ProducerApi, ANegativeTimeoutDoesNotClose) {
