@@ -71,7 +71,7 @@ class Producer {
   /// For internal use only. To test your code, use the embedded broker.
   explicit Producer(std::unique_ptr<detail::ProducerBackend> backend, ProducerOptions<K, V> options = {});
   /// Closes the producer, blocking for up to delivery.timeout.ms. Inside a callback it does not block, and queued
-  /// records are still delivered. A later exit() or return from main() waits for them.
+  /// records are delivered in the background. The process does not wait for them when it exits.
   ~Producer() = default;
   /// Calls on a moved-from producer throw IllegalStateException, except close(), which does nothing.
   Producer(Producer&&) noexcept = default;

@@ -301,29 +301,6 @@ TEST_F(ProducerApi, CallbackMayDestroyProducerWithoutLosingRecords) {
   EXPECT_EQ(other.get().partition, 1);
 }
 
-TEST_F(ProducerApi, ExitWaitsForAProducerThatItsCallbackDestroyed) {
-  settings.linger = 0ms;
-  settings.deliveryTimeout = 1h;
-  const auto run = [this](bool exitsInCallback) {
-    static std::atomic<int> delivered = 0;
-    static_cast<void>(std::atexit([] { std::_Exit(delivered); }));
-    std::optional producer(start());
-    std::promise<void> destroyed;
-    client->loop().post([&] {
-      producer->send({.topic = "t"}, [](const auto&, const Error& error) { delivered += error ? 0 : 1; });
-      client->network().hold = true;
-      client->loop().schedule(client->loop().now() + 100ms, [this] { client->network().respondToHeld(); });
-      producer.reset();
-      if (exitsInCallback) std::exit(0);
-      destroyed.set_value();
-    });
-    destroyed.get_future().get();
-    std::exit(0);
-  };
-  EXPECT_EXIT(run(false), testing::ExitedWithCode(1), "");
-  EXPECT_EXIT(run(true), testing::ExitedWithCode(0), "") << "the I/O thread must not wait for itself";
-}
-
 TEST_F(ProducerApi, ACallbackMayResendUntilTheBufferHasRoom) {
   settings.batchSize = 1000;
   settings.bufferMemory = 1000;

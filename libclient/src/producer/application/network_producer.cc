@@ -6,14 +6,14 @@
 #include <klamm/exceptions.h>
 
 #include <algorithm>
-#include <exception>
+#include <system_error>
+#include <thread>
 #include <utility>
 
 #include "base/time_limit.h"
 #include "client/config/checked_config.h"
 #include "client/config/client_config.h"
 #include "client/config/config_table.h"
-#include "producer/application/background_close.h"
 #include "producer/application/metrics.h"
 
 namespace klamm::producer {
@@ -98,8 +98,8 @@ void NetworkProducer::operator delete(NetworkProducer* backend, std::destroying_
     return;
   }
   try {
-    closeInBackground(end, backend->clock_.now() + backend->settings_.deliveryTimeout);
-  } catch (const std::exception& error) {
+    startThread(end).detach();
+  } catch (const std::system_error& error) {
     backend->client_->log().error("cannot close a producer that was destroyed in a callback: {}", error.what());
   }
 }
