@@ -83,9 +83,8 @@ class Producer {
   ///
   /// Blocks for up to max.block.ms if the topic's metadata is missing or buffer.memory is full. If that wait fails or
   /// the record is too large, the callback runs immediately on this thread. Such errors include RequestTimedOut,
-  /// BufferExhausted, MessageTooLarge, TopicAuthorizationFailed and InvalidTopicException. If such a callback keeps
-  /// sending records that fail in this way, the producer ends the recursion: it reports the next failure on the I/O
-  /// thread, after retry.backoff.ms.
+  /// BufferExhausted, MessageTooLarge, TopicAuthorizationFailed and InvalidTopicException. A callback that sends the
+  /// record again therefore recurses, as in Java, and must limit its attempts.
   ///
   /// Throws IllegalStateException after close(), and IllegalArgumentException for a negative partition or timestamp.
   /// Exceptions from a Serializer propagate to the caller.

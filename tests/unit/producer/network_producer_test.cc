@@ -301,51 +301,6 @@ TEST_F(ProducerApi, CallbackMayDestroyProducerWithoutLosingRecords) {
   EXPECT_EQ(other.get().partition, 1);
 }
 
-TEST_F(ProducerApi, ACallbackMayResendUntilTheBufferHasRoom) {
-  settings.batchSize = 1000;
-  settings.bufferMemory = 1000;
-  settings.linger = settings.maxBlock = 0ms;
-  settings.retryBackoff = 1ms;
-  const ProducerRecord<std::string, std::string> record{.topic = "t", .partition = 0, .value = std::string(700, 'x')};
-  auto producer = start();
-  client->network().hold = true;
-  producer.send(record, nullptr);
-  int failuresOnLoop = 0;
-  std::promise<void> delivered;
-  const std::function<void()> send = [&] {
-    producer.send(record, [&](const auto&, const Error& error) {
-      if (client->loop().runsHere() && ++failuresOnLoop == 5) client->network().respondToHeld();
-      if (error.retriable()) send();
-      if (!error) delivered.set_value();
-    });
-  };
-  send();
-  EXPECT_EQ(delivered.get_future().wait_for(30s), std::future_status::ready);
-  producer.close();
-}
-
-TEST_F(ProducerApi, ADelayedFailureIsReportedOnceHoweverTheProducerEnds) {
-  settings.retryBackoff = 1h;
-  for (const std::string_view end : {"close", "closeAsync", "failure"}) {
-    auto producer = start();
-    std::vector<ErrorCode> codes;
-    std::promise<void> sent;
-    client->loop().post([&] {
-      producer.send({.topic = "missing"}, [&](const auto&, const Error&) {
-        producer.send({.topic = "missing"}, [&](const auto&, const Error& error) { codes.push_back(error.code()); });
-      });
-      sent.set_value();
-    });
-    sent.get_future().get();
-    EXPECT_THROW(producer.flush(1ms), TimeoutException);
-    if (end == "closeAsync") producer.closeAsync({}, 0ms);
-    if (end == "failure") client->reportFailure(ErrorCode::Cancelled);
-    if (end == "closeAsync") producer.flush();
-    producer.close();
-    EXPECT_THAT(codes, ElementsAre(ErrorCode::RequestTimedOut)) << end;
-  }
-}
-
 TEST_F(ProducerApi, SendToUnknownTopicInsideCallbackFailsWithoutBlocking) {
   settings.maxBlock = 10s;
   auto producer = start();

@@ -221,33 +221,8 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
     sender_.driveOrDefer();  // a commit may have counted the batch that was refused
     if (paused) return transactions_->sendError();
   }
-  if (callback && record.future == nullptr && appender_.isNestedTooDeeply())
-    return reportLater(record, callback, error);
   appender_.reportFailure(record, callback, error);
   return {};
-}
-
-/// The delay keeps a callback that always sends again from spinning on the I/O thread.
-Error NetworkProducer::reportLater(const detail::BytesRecord& record, SendCallback& callback, const Error& error) {
-  const auto finish = [this, generation = accumulator_.outstanding().begin()](void*) {
-    accumulator_.outstanding().end(generation);
-    sender_.deferDrive();  // a flush or a transaction may be done
-  };
-  // Like any record, it is outstanding for as long as its callback exists.
-  struct Failure {
-    std::shared_ptr<void> outstanding;
-    SendCallback callback = {};
-  };
-  const auto failed = std::make_shared<Failure>(Failure{.outstanding = {nullptr, finish}});
-  failed->callback = std::move(callback);
-  auto report = [this, failed, error, topic = std::string(record.topic), partition = record.partition](const Error&) {
-    appender_.reportFailure({.topic = topic, .partition = partition}, failed->callback, error);
-  };
-  return callbacks_.track(std::move(report), client_->log(), [this](const DoneCallback& done) {
-    waits_.add({.condition = [this] { return closing_.load(std::memory_order_acquire); },
-                .deadline = clock_.now() + settings_.retryBackoff,
-                .then = [done](bool) { done({}); }});
-  });
 }
 
 /// Only the I/O thread empties the queues and receives metadata. So a send() in a callback can wait neither for its
@@ -519,8 +494,8 @@ void NetworkProducer::onClientFailure(const Error& error) {
   accumulator_.close();
   sender_.failRemaining(error);
   queued_.dropAll(error);
-  callbacks_.failAll(error);  // before flush() returns, because some of them report records
   accumulator_.outstanding().abandon();
+  callbacks_.failAll(error);
 }
 
 void NetworkProducer::abortRecords() {

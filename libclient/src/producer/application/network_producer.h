@@ -75,8 +75,6 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// Appends or queues a record, or calls its callback with an error. Otherwise returns WouldBlock or why the record's
   /// transaction has ended. `pauses` is RecordAccumulator::pauseCount() from before checkSend().
   [[nodiscard]] Error admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, SendMode mode);
-  /// Reports a record's failure on the I/O thread, after retry.backoff.ms. Fails if the producer has ended.
-  [[nodiscard]] Error reportLater(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
   /// Queues a record that append() has refused with `refusal`, if the mode allows that. Otherwise returns why not.
   [[nodiscard]] Error enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, SendMode mode,
                               const Error& refusal);

@@ -23,16 +23,6 @@ std::int64_t backpressureBytes(const ProducerSettings& settings, std::size_t bro
   return std::max(kBackpressureBytes, static_cast<std::int64_t>(std::min(grown, settings.bufferMemory / 4 * 3)));
 }
 
-/// Counts the failure callbacks on this thread's stack, for all producers.
-struct NestedReport {
-  NestedReport() noexcept { ++depth; }
-  ~NestedReport() { --depth; }
-  NestedReport(const NestedReport&) = delete;
-  NestedReport& operator=(const NestedReport&) = delete;
-
-  static inline thread_local int depth = 0;
-};
-
 }  // namespace
 
 RecordAppender::RecordAppender(RecordAccumulator& accumulator, client::Client& client, TopicLookup& topics,
@@ -138,17 +128,9 @@ void RecordAppender::reportFailure(const detail::BytesRecord& record, SendCallba
     return;
   }
   const Topic* topic = accumulator_.topics().find(record.topic);
-  const NestedReport nested;
   callback({.topic = topic != nullptr ? std::string_view(topic->name) : record.topic,
             .partition = record.partition.value_or(-1)},
            error);
-}
-
-/// An application's thread waits in each attempt, so the next may succeed, and keeps its records in order. On the I/O
-/// thread nothing changes until the callback returns.
-bool RecordAppender::isNestedTooDeeply() const {
-  constexpr int kMaxDepth = 64;
-  return NestedReport::depth >= (client_.loop().runsHere() ? 1 : kMaxDepth);
 }
 
 }  // namespace klamm::producer

@@ -37,8 +37,6 @@ class RecordAppender {
 
   /// Counts a record that has failed before it was in a batch, and calls its callback.
   void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
-  /// Returns true if this thread is already inside so many calls of reportFailure() that it must not make another.
-  [[nodiscard]] bool isNestedTooDeeply() const;
   void countFailure() noexcept { ++unbatchedErrors_; }
   [[nodiscard]] std::uint64_t unbatchedErrors() const noexcept { return unbatchedErrors_; }
 
