@@ -34,7 +34,6 @@ from ._types import Config, Data, Headers
 __all__ = ["Cluster", "Faults", "Kit", "Peer", "ProgramError", "RecordedRequest", "RequestFilter"]
 
 _RETRY_MS = 10
-_REQUEST_TIMEOUT_MS = 2000
 _HOUR = 3600
 _START_AND_STOP_TIMEOUT = 60
 
@@ -63,7 +62,7 @@ class _Call:
             **config,
             "client.id": "klamm-fault-injector",  # the nodes apply no link or request fault to it
             "retry.backoff.ms": _RETRY_MS,
-            "request.timeout.ms": _REQUEST_TIMEOUT_MS,  # moves on from a paused node
+            "request.timeout.ms": 2000,  # moves on from a paused node
         }
 
     def reader(self, uncommitted: bool) -> Consumer:
@@ -157,18 +156,14 @@ class Kit(Faults):
         """Creates a topic and waits until its partitions have leaders. None uses the cluster's default.
 
         Raises KafkaTimeoutError after `timeout` seconds, and the errors of Admin.create_topics(), such as
-        TopicExistsError.
+        TopicExistsError. Concurrent calls for one name may all succeed.
         """
         call = self._call(timeout)
         new = NewTopic(topic, partitions=partitions, replication_factor=replication_factor, configs=configs)
         with Admin(call.config) as admin:
             admin.create_topics([new], validate_only=True, timeout=call.left())
-            start = monotonic()
-            try:
+            with contextlib.suppress(errors.TopicExistsError):  # a slow request was sent twice
                 admin.create_topics([new], timeout=call.left())
-            except errors.TopicExistsError:
-                if monotonic() - start < _REQUEST_TIMEOUT_MS / 1000:  # otherwise the request was sent twice
-                    raise
         call.end_offsets(topic)
 
     def create_share_group(self, group: str, topics: Iterable[str], *, timeout: float = TIMEOUT) -> None:

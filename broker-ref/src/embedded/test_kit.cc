@@ -19,7 +19,6 @@ namespace {
 using Reader = Consumer<std::string, std::string>;
 
 constexpr Millis kRetryInterval{10};
-constexpr Millis kKitRequestTimeout{2000};
 
 /// The client settings and the deadline of one call.
 class TestKitCall {
@@ -28,7 +27,7 @@ class TestKitCall {
     throwIfError(checkTimeout(timeout));
     config_.set("client.id", std::string(faults::kInjectorClientId));
     config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
-    config_.set("request.timeout.ms", std::to_string(kKitRequestTimeout.count()));  // moves on from a paused node
+    config_.set("request.timeout.ms", "2000");  // moves on from a paused node
   }
 
   [[nodiscard]] Config config() const { return config_; }
@@ -112,11 +111,9 @@ void Embedded::createTopic(const std::string& topic, const TopicOptions& options
                          .configs = options.configs};
   Admin admin(call.config());
   admin.createTopics({created}, {.timeout = call.left(), .validateOnly = true}).all.get();
-  const TimePoint start = systemClock().now();
   try {
     admin.createTopics({created}, {.timeout = call.left()}).all.get();
-  } catch (const TopicExistsException&) {
-    if (systemClock().now() - start < kKitRequestTimeout) throw;  // otherwise the request was sent twice
+  } catch (const TopicExistsException&) {  // a slow request was sent twice
   }
   (void)call.endOffsets(topic);
 }

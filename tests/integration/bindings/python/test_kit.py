@@ -140,12 +140,6 @@ def test_the_offsets_of_a_finished_share_group_are_listed_once(kafka):
     assert listing.call_count == 1
 
 
-def test_create_topic_fails_if_another_caller_wins_after_the_validation(kafka, monkeypatch):
-    create = klamm.Admin.create_topics
-    monkeypatch.setattr(klamm.Admin, "create_topics", lambda admin, topics, **_: create(admin, topics))
-    pytest.raises(errors.TopicExistsError, kafka.create_topic, "t")
-
-
 def test_closing_a_cluster_ends_a_wait_for_records(monkeypatch):
     with testing.Cluster() as cluster:
         cluster.create_topic("t")
