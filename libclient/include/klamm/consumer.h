@@ -143,7 +143,8 @@ class Consumer {
   void commitSync(OffsetMap offsets, Millis timeout);
 
   /// Commits offsets without waiting or retrying. Commits reach the broker in call order. Their callbacks run in the
-  /// same order, inside a later poll(), commitSync(), commitAsync() or close().
+  /// same order, inside a later poll(), commitSync(), commitAsync() or close(). While 10,000 commits are pending, each
+  /// call pauses for 1 ms.
   void commitAsync(CommitCallback callback = {});
   void commitAsync(OffsetMap offsets, CommitCallback callback = {});
 

@@ -229,24 +229,27 @@ TEST(CommitOrder, ABurstOfCallsSharesItsRunsButCommitsLeaveAtOnce) {
   EXPECT_EQ(fixture.network.pending().size(), 49U);
   fixture.run();
   EXPECT_EQ(posted.size(), 1U);
+  driver.lookUpCommitted({.partitions = {kT0}, .deadline = deadline, .done = [](auto) {}});
+  EXPECT_EQ(fixture.network.pending().size(), 1U) << "a later commit must not overtake it";
 }
 
-TEST(CommitCallbacks, DoNotNestWhenTheyCommitOrPoll) {
+TEST(CommitCallbacks, NestOnlyToALimitedDepth) {
   ConsumerFixture fixture(byHand());
   ASSERT_FALSE(fixture.backend->assign({kT0}));
-  std::string calls;
+  std::vector<int> depths;
+  int depth = 0;
   const auto fallBack = [&](const OffsetMap& offsets, const Error&) {
-    calls += "(";
+    depths.push_back(++depth);
     EXPECT_FALSE(fixture.backend->commitSync(offsets, {}));
     fixture.poll();
-    calls += ")";
+    --depth;
   };
   fixture.isBusy = true;
-  for (int i = 1; i <= 3; ++i) ASSERT_FALSE(fixture.backend->commitAsync(at(i), fallBack));
+  for (int i = 1; i <= 40; ++i) ASSERT_FALSE(fixture.backend->commitAsync(at(i), fallBack));
   fixture.runPostedTasks();
   fixture.poll();
-  EXPECT_EQ(calls, "()()()");
-  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 3);
+  ASSERT_EQ(depths.size(), 40U);
+  EXPECT_EQ(std::ranges::max(depths), 16);
 }
 
 TEST(CommitCallbacks, AllRunInCloseThoughTheyThrow) {

@@ -25,7 +25,7 @@ constexpr std::size_t kMaxWaiting = 10'000;
 /// The frame limit until the peer has shown that it speaks the Kafka protocol.
 constexpr std::size_t kMaxFrameBeforeReady = 1024 * 1024;
 
-/// A consumer slows its commits down instead, so only a stall of over a minute reaches this limit.
+/// A consumer slows its commits down long before this limit.
 constexpr std::size_t kMaxWaitingForCoordinator = 100'000;
 /// A connection attempt that takes longer than this logs a warning, so that users get feedback within a second.
 constexpr Millis kSlowConnect{900};

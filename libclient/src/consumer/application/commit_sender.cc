@@ -115,7 +115,8 @@ void CommitSender::pauseForBacklog() {
 }
 
 void CommitSender::runCallbacksForClose() {
-  const ScopeExit restore([this, before = std::exchange(isInCallback_, true)] { isInCallback_ = before; });
+  ++callbackDepth_;
+  const ScopeExit restore([this] { --callbackDepth_; });
   for (;;) {
     CompletedCommit done;
     {

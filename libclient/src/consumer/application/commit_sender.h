@@ -27,14 +27,14 @@ class CommitSender {
   [[nodiscard]] bool isAutomaticUnderWay() const noexcept { return !automatic_.expired(); }
   /// Waits until no commit is under way. wakeup() interrupts it.
   [[nodiscard]] Error awaitAll(TimePoint deadline);
-  /// Runs the callbacks of the commits that have finished. Does nothing inside such a callback, because each of
-  /// thousands could add a level to the stack.
+  /// Runs the callbacks of the commits that have finished. As in Java, a callback that commits or polls runs
+  /// further ones, but only to a limited depth, because thousands would overflow the stack.
   void runCallbacks() {
-    if (!isInCallback_) runCallbacksForClose();
+    if (mayRunCallbacks()) runCallbacksForClose();
   }
-  /// Runs them even inside a callback. A consumer closes only once, so this adds only one level.
+  /// Runs them at any depth. A consumer closes only once, so this adds only one level.
   void runCallbacksForClose();
-  [[nodiscard]] bool isInCallback() const noexcept { return isInCallback_; }
+  [[nodiscard]] bool mayRunCallbacks() const noexcept { return callbackDepth_ < kMaxCallbackDepth; }
   /// Pauses briefly if the application commits faster than the coordinator responds.
   void pauseForBacklog();
   /// Tells the observer that no commit will follow.
@@ -43,6 +43,8 @@ class CommitSender {
   }
 
  private:
+  static constexpr int kMaxCallbackDepth = 16;
+
   /// Arranges for the observer to be called before the commit's own callback if the commit succeeds.
   void observe(OffsetCommits::Commit& commit);
 
@@ -52,7 +54,7 @@ class CommitSender {
   const AppliedMembership& membership_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
   std::weak_ptr<void> automatic_;
-  bool isInCallback_ = false;
+  int callbackDepth_ = 0;
 };
 
 }  // namespace klamm::consumer

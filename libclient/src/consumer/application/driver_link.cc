@@ -44,7 +44,7 @@ Error DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
 void DriverLink::postRun() noexcept {
   isRunDue_ = true;
   try {
-    call([](ConsumerDriver& driver) { driver.runSoon(); });
+    call([](ConsumerDriver& driver) { driver.run(); });
     isRunDue_ = false;
   } catch (const std::bad_alloc&) {
   }

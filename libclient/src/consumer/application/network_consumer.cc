@@ -359,7 +359,8 @@ NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
   }
   work.readsRecords = !reconciler_.holdsRecords() && !shared_->holdsForRejoin();
   const bool grantsPermission = work.readsRecords && shared_->subscriptions.awaitsPoll();
-  const bool hasResults = (!shared_->completedCommits.empty() && !commits_.isInCallback()) || !shared_->errors.empty();
+  const bool hasResults =
+      (!shared_->completedCommits.empty() && commits_.mayRunCallbacks()) || !shared_->errors.empty();
   const TimePoint eventsDue = grantsPermission || hasResults ? kNow : reconciler_.dueAt(*shared_);
   work.runsEvents = eventsDue <= now || link_.isRunDue();
   runAgainBy(eventsDue);

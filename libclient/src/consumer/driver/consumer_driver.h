@@ -48,7 +48,7 @@ struct DriverContext {
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
 /// do next. A Fetch response and free buffer space take a shortcut, because they concern only the fetchers, and
-/// commits have one too. Events that can come by the thousand share a run. No part blocks.
+/// commits have one too. ListOffsets lookups share a run, because thousands can come at once. No part blocks.
 ///
 ///     application ---- join, commit, ... --+
 ///     NetworkClient -- responses ----------+--> run(): membership, commits, --+--> requests
@@ -66,8 +66,6 @@ class ConsumerDriver {
 
   /// Performs all work that is due.
   void run();
-  /// Calls run() once for all the tasks and responses that are waiting.
-  void runSoon() { postRounds(isRunPosted_, &ConsumerDriver::step); }
   /// Sends the Fetch requests that are due. Unlike run(), it takes no time for idle topics.
   void continueFetching() { runRounds(&ConsumerDriver::runFetcher); }
   /// Returns why the last attempt to reach a broker failed, or no error once a connection succeeds. Any thread may call
@@ -131,6 +129,8 @@ class ConsumerDriver {
   /// Runs `first`, and then full rounds for as long as a part asks for another.
   void runRounds(void (ConsumerDriver::*first)(TimePoint));
   void postRounds(bool& isPosted, void (ConsumerDriver::*first)(TimePoint));
+  /// Calls run() once for all the tasks and responses that are waiting.
+  void runSoon() { postRounds(isRunPosted_, &ConsumerDriver::step); }
   void step(TimePoint now);
   void runCommits(TimePoint now);
   void onCommitsChanged(bool concernsMember);
