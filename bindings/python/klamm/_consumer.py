@@ -279,6 +279,7 @@ class ConsumerBackend(Backend):
         """Works like commit(), but neither waits nor retries, like Java's commitAsync().
 
         A later poll or close() calls on_commit(offsets, error). Raises KafkaError without group.id.
+        While 10,000 commits are pending, each call blocks for 1 ms.
         """
         _arguments.function("on_commit", on_commit)
         arguments = (self.handle, self._to_commit(offsets))
@@ -286,7 +287,6 @@ class ConsumerBackend(Backend):
             c.consumer_commit_async(*arguments, None, None)
         else:
             commit = Call()
-            self.driver.collect()  # releases the earlier calls
             self.driver.begin(commit, c.consumer_commit_async, *arguments, commit.done, commit.user)
             self.reader.commits.append((commit, on_commit))
         if self.reader.commits and self.reader.commits[0][0].is_done():

@@ -246,6 +246,10 @@ class Driver:
             loop.remove_reader(self._results)
             loop.remove_reader(self._mail)
 
+    def release(self, call: Call) -> None:
+        """Forgets a finished call whose result did not come through the queue."""
+        self._calls.discard(call)
+
     def collect(self) -> None:
         c.queue_run(self.queue)
         self._calls -= {call for call in self._calls.copy() if call.is_done()}
