@@ -57,7 +57,6 @@ class Reader:
         driver, handle = backend.check_usable()
         self.cursor = _native.Cursor(handle.address, driver.mailbox)
         self.listeners = Listeners(backend)
-        self._release_call = driver.release  # commit callbacks can outlast the backend's driver
         self.commits: list[tuple[Call, CommitCallback]] = []
         self.descriptor = _library.number(c.consumer_ready_descriptor, handle)
         self._backend, self._decoder = backend, decoder
@@ -129,7 +128,8 @@ class Reader:
     def run_commit_callbacks(self) -> None:
         while self.commits and self.commits[0][0].is_done():
             commit, callback = self.commits.pop(0)
-            self._release_call(commit)
+            if not self._backend.is_closed:
+                self._backend.driver.release(commit)
             rows, error = commit.outcome()
             callback(_library.offsets_in(rows), error)
 
