@@ -423,7 +423,7 @@ void ConsumerDriver::commit(OffsetCommits::Commit commit) {
 
 void ConsumerDriver::onCommitsChanged(bool concernsMember) {
   if (concernsMember)
-    run();
+    runSoon();
   else
     postRounds(isCommitRunPosted_, &ConsumerDriver::runCommits);
 }
@@ -438,7 +438,8 @@ void ConsumerDriver::lookUpCommitted(OffsetCommits::Lookup lookup) {
     done(std::move(offsets));
   };
   if (commits_) commits_->lookUp(std::move(lookup));
-  run();  // at once, or a later commit would overtake it
+  runRounds(&ConsumerDriver::runCommits);  // at once, or a later commit would overtake it
+  runSoon();
 }
 
 void ConsumerDriver::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done,

@@ -48,7 +48,7 @@ struct DriverContext {
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
 /// do next. A Fetch response and free buffer space take a shortcut, because they concern only the fetchers, and
-/// commits have one too. ListOffsets lookups share a run, because thousands can come at once. No part blocks.
+/// commits have one too. Lookups and failed commits share a run, because thousands can come at once. No part blocks.
 ///
 ///     application ---- join, commit, ... --+
 ///     NetworkClient -- responses ----------+--> run(): membership, commits, --+--> requests
