@@ -208,12 +208,14 @@ TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
 TEST(CommitOrder, ABurstOfCallsSharesItsRunsButCommitsLeaveAtOnce) {
   ConsumerFixture fixture(byHand());
   std::vector<std::function<void()>> posted;
+  int runs = 0;
   ConsumerDriver driver(fixture.settings, *fixture.shared,
                         {.network = fixture.network,
                          .metadata = fixture.metadata,
                          .coordinators = fixture.coordinators,
                          .clock = fixture.clock,
                          .random = *fixture.random,
+                         .wakeAt = [&](TimePoint) { ++runs; },
                          .post = [&](std::function<void()> task) { posted.push_back(std::move(task)); }});
   const TimePoint deadline = fixture.clock.now() + 1min;
   driver.commit({.offsets = at(0), .deadline = deadline});
@@ -231,6 +233,13 @@ TEST(CommitOrder, ABurstOfCallsSharesItsRunsButCommitsLeaveAtOnce) {
   EXPECT_EQ(posted.size(), 1U);
   driver.lookUpCommitted({.partitions = {kT0}, .deadline = deadline, .done = [](auto) {}});
   EXPECT_EQ(fixture.network.pending().size(), 1U) << "a later commit must not overtake it";
+
+  fixture.broker.commitErrors.assign(50, ErrorCode::CoordinatorLoadInProgress);
+  runs = 0;
+  for (int i = 0; i < 50; ++i) driver.commit({.offsets = at(i), .deadline = deadline});
+  fixture.run();
+  EXPECT_TRUE(fixture.broker.commitErrors.empty());
+  EXPECT_EQ(runs, 0) << "failures wait for the posted run too";
 }
 
 TEST(CommitCallbacks, NestOnlyToALimitedDepth) {
