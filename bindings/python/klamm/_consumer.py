@@ -13,7 +13,7 @@ from ._clock import monotonic
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import ConsumerRecord
-from ._reader import CommitCallback, Reader, first_offsets
+from ._reader import CommitCallback, Reader, TransactionLink, first_offsets
 from ._serialization import AnyDeserializer, Decoder
 from ._types import (
     Config,
@@ -32,8 +32,9 @@ from ._types import (
 class ConsumerGroupMetadata:
     """A consumer's identity in its group, like Java's ConsumerGroupMetadata. See send_offsets_to_transaction()."""
 
-    def __init__(self, handle: Handle) -> None:
+    def __init__(self, handle: Handle, link: TransactionLink) -> None:
         self._handle = _arguments.instance("handle", handle, Handle)
+        self._link = link
 
 
 class ConsumerBackend(Backend):
@@ -59,7 +60,14 @@ class ConsumerBackend(Backend):
     def _change(self, function: Callable[..., None], *arguments: object) -> None:
         """Calls a function that changes which records come next."""
         self.reader.put_back()
+        self.reader.finish_transacted()
         function(self.handle, *arguments)
+
+    def _forget_rewind(self) -> None:
+        self.reader.link.is_rewound = self.reader.link.was_position_read = False
+
+    def _note_position_read(self) -> None:
+        self.reader.link.was_position_read = self.reader.link.is_rewound
 
     def wakeup(self) -> None:
         """Makes the waiting call, or else the next one, raise WakeupError, like Java's wakeup().
@@ -106,6 +114,7 @@ class ConsumerBackend(Backend):
         else:
             self._change(c.consumer_subscribe_pattern, expression, callbacks)
         self._listeners.functions = functions
+        self._forget_rewind()
 
     async def unsubscribe(self) -> None:
         """Gives up all partitions and leaves the group, like Java's unsubscribe(). Finishes and commits nothing.
@@ -133,6 +142,8 @@ class ConsumerBackend(Backend):
         if not checked:  # the library then unsubscribes
             self.reader.rewind()
         self._change_assignment(c.consumer_assign, partition_list(checked))
+        if checked:
+            self._forget_rewind()
 
     def _change_assignment(self, function: Callable[..., None], *arguments: object) -> None:
         self._change(function, *arguments)
@@ -168,7 +179,8 @@ class ConsumerBackend(Backend):
 
         A rebalance makes it stale, so get one for each transaction. Raises KafkaError without group.id.
         """
-        return ConsumerGroupMetadata(_library.create("group_metadata", c.consumer_group_metadata, self.handle))
+        handle = _library.create("group_metadata", c.consumer_group_metadata, self.handle)
+        return ConsumerGroupMetadata(handle, self.reader.link)
 
     # ---- positions
 
@@ -203,6 +215,7 @@ class ConsumerBackend(Backend):
 
         Omits those that are not known yet, and never waits. Raises ClosedError after close().
         """
+        self._note_position_read()
         return self.reader.positions()
 
     async def position(self, partition: Partition, timeout: float | None = None) -> int:
@@ -214,6 +227,7 @@ class ConsumerBackend(Backend):
         checked = _arguments.partition("partition", partition)
         topic, index = checked
         deadline = self._deadline(timeout)
+        self._note_position_read()
         while not (unread := first_offsets(self.cursor.taken).get(checked)):
             try:
                 return _library.number(c.consumer_position, self.handle, topic.encode(), index, 0)
@@ -260,7 +274,7 @@ class ConsumerBackend(Backend):
             self.reader.raise_for_cancelled_poll()
         self.reader.finish(checked)
         if checked is None and self.cursor.taken:
-            checked = self.positions()
+            checked = self.reader.positions()
         return None if checked is None else partition_list(checked)
 
     async def commit(self, offsets: Offsets | None = None, timeout: float | None = None) -> None:
@@ -489,6 +503,7 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
 
     A record, or a list from poll(), is finished when you ask for the next one, call commit() without offsets outside a
     listener, or leave the `with` block without an exception. Commits without offsets cover only finished records.
+    A commit with offsets, also in a transaction, finishes the records before them.
 
     config: has the keys of Java's consumer.
     topics: subscribes to these.

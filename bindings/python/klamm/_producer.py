@@ -19,6 +19,7 @@ from ._consumer import ConsumerGroupMetadata
 from ._driver import Call, Condition, is_in_hub, log, run
 from ._failures import Caller
 from ._native import RecordMetadata
+from ._reader import Positions, TransactionLink
 from ._serialization import AnySerializer, Encoder, WouldBlock
 from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback, TopicPartition, ValueIn
 
@@ -26,6 +27,10 @@ Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() aft
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
 _PARTITIONER_KEYS = {"partitioner", "topic.partitioner", "partitioner.class"}
 _MESSAGE_TIMEOUT_KEYS = ("message.timeout.ms", "topic.message.timeout.ms", "topic.delivery.timeout.ms")
+_REWOUND = (
+    "the consumer's positions leave out unfinished records, whose output may be in the transaction: abort it, "
+    "and commit before you call close() or unsubscribe()"
+)
 
 
 @dataclasses.dataclass(slots=True)
@@ -65,7 +70,8 @@ class ProducerBackend(Backend):
         self._in_transaction = False
         self.in_block = False
         self._close_deadline = math.inf  # for the sends of callbacks that close() runs first
-        self._failed_send: errors.KafkaError | None = None  # the library never had that record of the transaction
+        self._failed_send: errors.KafkaError | None = None  # the library never had that part of the transaction
+        self._sent_offsets: list[tuple[TransactionLink, Positions]] = []  # of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
         self._successors: dict[int, ProducerBackend] = {}
@@ -381,6 +387,7 @@ class ProducerBackend(Backend):
         self._running = None
         self._ending = None
         self._failed_send = None
+        self._sent_offsets = []
         self._in_transaction = True
 
     def begin_block(self) -> None:
@@ -392,12 +399,18 @@ class ProducerBackend(Backend):
         """Adds a group's offsets to the transaction, like Java's sendOffsetsToTransaction().
 
         The arguments are usually consumer.positions() and consumer.group_metadata().
-        Raises CommitFailedError if the group has rebalanced, and the errors of commit_transaction().
+        Raises CommitFailedError if the group has rebalanced, or if the consumer's close() or unsubscribe() has moved
+        those positions back over unfinished records. Also raises the errors of commit_transaction().
         """
-        checked = _library.partition_list(_arguments.offsets("offsets", offsets))
-        await self._transact(
-            "send_offsets_to_transaction", checked, _arguments.instance("group", group, ConsumerGroupMetadata)._handle
-        )
+        checked = _arguments.offsets("offsets", offsets)
+        link = _arguments.instance("group", group, ConsumerGroupMetadata)._link
+        if self._in_transaction and link.was_position_read:
+            error = errors.CommitFailedError(_REWOUND)
+            error.abortable = True
+            self._failed_send = copy.copy(error)
+            raise error
+        await self._transact("send_offsets_to_transaction", _library.partition_list(checked), group._handle)
+        self._sent_offsets.append((link, checked))
 
     async def commit_transaction(self) -> None:
         """Flushes and commits, like Java's commitTransaction().
@@ -409,7 +422,7 @@ class ProducerBackend(Backend):
         if self.blocks and self._in_transaction:
             self.driver.run_callbacks()  # the records that they send belong to this transaction
         if self._in_transaction and self._failed_send:
-            error = errors.TransactionAbortableError(f"a send() of the transaction has failed: {self._failed_send}")
+            error = errors.TransactionAbortableError(f"a part of the transaction has failed: {self._failed_send}")
             error.abortable = True
             raise error from self._failed_send
         await self._end_transaction("commit_transaction")
@@ -437,6 +450,10 @@ class ProducerBackend(Backend):
         self._ending = None
         if name == "abort_transaction":
             self.reports.failures.forget_records()
+        else:
+            for link, offsets in self._sent_offsets:
+                link.committed = link.committed | offsets
+        self._sent_offsets = []
 
     async def end_last_transaction(self) -> None:
         """Completes a commit or abort that was interrupted or has timed out. Its caller has had an exception."""

@@ -52,12 +52,22 @@ class _Progress:
         return {key: left.get(key, at) for key, at in self.offsets.items() if key in begun or key not in left}
 
 
+@dataclasses.dataclass
+class TransactionLink:
+    """What a consumer shares with the producers that commit its offsets, which may run on other threads."""
+
+    committed: Positions = dataclasses.field(default_factory=dict)  # by transactions, since the last poll or seek
+    is_rewound: bool = False  # rewind() has moved a position back, and nothing was subscribed or assigned since
+    was_position_read: bool = False  # by the application, after that rewind
+
+
 class Reader:
     def __init__(self, backend: Backend, decoder: Decoder | None) -> None:
         driver, handle = backend.check_usable()
         self.cursor = _native.Cursor(handle.address, driver.mailbox)
         self.listeners = Listeners(backend)
         self.commits: list[tuple[Call, CommitCallback]] = []
+        self.link = TransactionLink()
         self.descriptor = _library.number(c.consumer_ready_descriptor, handle)
         self._backend, self._decoder = backend, decoder
         self._thread: int | None = None  # that of the running poll
@@ -81,6 +91,12 @@ class Reader:
             record for record in left if record.offset >= ends.get((record.topic, record.partition), 0)
         )
 
+    def finish_transacted(self) -> None:
+        """Finishes the records that a transaction has committed."""
+        committed, self.link.committed = self.link.committed, {}
+        if committed:
+            self.finish(committed)
+
     def put_back(self, kept: int = 0) -> None:
         """Returns the taken records to the front of the library's buffer, except for the first `kept`."""
         if offsets := first_offsets(self.cursor.taken[kept:]):
@@ -91,9 +107,12 @@ class Reader:
         """Also puts back the unfinished records, so that no commit of the library or a listener covers them."""
         self.cursor.is_ready = False
         self.put_back()
+        self.finish_transacted()
         if first := first_offsets(self.cursor.unfinished):
             now = self.positions()
-            self._seek({key: at for key, at in first.items() if at.offset < now.get(key, at).offset})
+            earlier = {key: at for key, at in first.items() if at.offset < now.get(key, at).offset}
+            self.link.is_rewound |= bool(earlier)
+            self._seek(earlier)
             self.finish()
 
     def repeat_unfinished(self) -> None:
@@ -170,6 +189,7 @@ class Reader:
             raise errors.ConcurrentModificationError("the consumer is already being polled")
         try:
             self._thread, cursor.is_ready, cursor.unfinished = threading.get_ident(), False, ()
+            self.link.committed = {}
             if cursor.taken:  # Ctrl-C has interrupted the last poll
                 self.put_back()
             deadline = monotonic() + timeout

@@ -9,6 +9,7 @@ from klammtest.tables import read_table
 
 import klamm
 from klamm import errors
+from klamm._driver import run
 
 INPUT = [b"0", b"1", b"2", b"3"]
 READING = {"enable.auto.commit": False, "isolation.level": "read_committed"}
@@ -161,3 +162,72 @@ def test_the_function_must_not_yield(kafka, member):
             producer.init_transactions()
             with pytest.raises(TypeError, match="yield"):
                 klamm.consume_transform_produce(consumer, producer, lambda record: (yield record))
+
+
+class SpanningLoop:
+    """Copies topic t to "out" in a transaction that stays open until the consumer gives up its partitions."""
+
+    async def start(self, kafka, member, api):
+        kafka.create_topic("out")
+        self.producer = api.Producer(kafka.client_config() | {"transactional.id": "x"})
+        self.consumer = api.Consumer(member | READING)
+        await result_of(self.producer.init_transactions())
+        self.producer.begin_transaction()
+        self.offsets = self.consumer.positions
+        listener = (lambda _: self.commit()) if api is klamm.aio else (lambda _: run(self.commit()))
+        self.consumer.subscribe(["t"], on_partitions_revoked=listener)
+        copied = 0
+        while copied < 10:
+            for record in await result_of(self.consumer.poll(10)):
+                await result_of(self.producer.send("out", record.value))
+                copied += 1
+        return self
+
+    async def commit(self):
+        await result_of(self.producer.send_offsets_to_transaction(self.offsets(), self.consumer.group_metadata()))
+        await result_of(self.producer.commit_transaction())
+        self.producer.begin_transaction()
+
+    async def close(self):
+        await result_of(self.consumer.close())
+        await result_of(self.producer.close())
+
+
+@pytest.mark.parametrize("api", [klamm, klamm.aio])
+@pytest.mark.parametrize("call", ["close", "unsubscribe"])
+async def test_a_transaction_refuses_positions_that_have_gone_back_over_its_input(kafka, member, api, call):
+    loop = await SpanningLoop().start(kafka, member, api)
+    with pytest.raises(errors.CommitFailedError, match="unfinished") as raised:
+        await result_of(getattr(loop.consumer, call)())
+    assert raised.value.abortable
+    with pytest.raises(errors.TransactionAbortableError):
+        await result_of(loop.producer.commit_transaction())
+    await result_of(loop.producer.abort_transaction())
+    await loop.close()
+    assert kafka.values("out") == []
+
+
+@pytest.mark.parametrize("api", [klamm, klamm.aio])
+@pytest.mark.parametrize("way", ["commits first", "has its own offsets"])
+async def test_a_listener_in_close_commits_offsets_that_cover_the_output(kafka, member, committed, api, way):
+    loop = await SpanningLoop().start(kafka, member, api)
+    if way == "commits first":
+        await loop.commit()
+    else:
+        loop.offsets = lambda: {("t", 0): 10}
+    await loop.close()
+    assert (len(kafka.values("out")), committed()) == (10, 10)
+
+
+def test_a_transaction_finishes_records_only_if_it_commits(kafka, member, committed):
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        producer.init_transactions()
+        consumer = klamm.Consumer(member, topics=["t"])
+        assert consumer.poll(10)
+        producer.begin_transaction()
+        producer.send_offsets_to_transaction(consumer.positions(), consumer.group_metadata())
+        producer.abort_transaction()
+        with producer.transaction():
+            producer.send("t", b"unrelated")
+        consumer.close()
+    assert committed() == 0
