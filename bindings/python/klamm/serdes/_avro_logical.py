@@ -29,6 +29,7 @@ _CLASSES: dict[str, type] = {
     "string-uuid": uuid.UUID,
     "fixed-duration": datetime.timedelta,
 }
+_DATETIME = real_class(datetime.datetime)
 _NANOSECOND_TYPES = ("long-timestamp-nanos", "long-local-timestamp-nanos")  # too precise for datetime
 _NANOSECONDS = {"millis": 1_000_000, "micros": 1000, "nanos": 1}
 _NEVER = (-(1 << 63), (1 << 63) - 1)  # applications use these for "never", in any unit
@@ -98,6 +99,8 @@ def from_logical(value: Any, node: Node) -> Any:
         return _write_duration(value)
     if isinstance(value, (datetime.datetime, datetime.time)):
         _check_time(value, name)
+    if isinstance(value, _DATETIME) and type(value) is not _DATETIME:  # pendulum's subclass subtracts through floats
+        value = _DATETIME.combine(value, _DATETIME.timetz(value))
     return LOGICAL_WRITERS[_key(node)](value, node)
 
 

@@ -353,7 +353,9 @@ class Decoder:
             return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
 
         def record(*kinds: Any) -> Step:
-            return self._once((id(written), id(wanted), *kinds), lambda: self._record(written, wanted, kinds))
+            others = () if models else item_choices(choices, of_map=True)  # a record may become a dict
+            key = (id(written), id(wanted), kinds, *map(id, others))
+            return self._once(key, lambda: self._record(written, wanted, kinds, others))
 
         step = record(*models)
         if len(models) > 1:
@@ -366,18 +368,18 @@ class Decoder:
         read = self._defaults._compile(field["type"], field["type"], choices)
         return lambda data, at, depth, left: (read(encoded, 0, 0, [_BASE_VALUES])[0], at)
 
-    def _record(self, written: Node, wanted: Node | None, models: Choices) -> Step:
+    def _record(self, written: Node, wanted: Node | None, models: Choices, others: Choices) -> Step:
         hints = {name: choices for kind in models for name, choices in field_choices(kind).items()}
         targets, fields = _sources(written, wanted) if wanted else {}, []
         for field in written["fields"]:
             name, kind = map(targets.get(field["name"], {}).get, ("name", "type"))
-            fields.append((name, self._compile(field["type"], kind, hints.get(name or "", ()))))
+            fields.append((name, self._compile(field["type"], kind, hints.get(name or "", others))))
         count, found = len(fields), {name for name, _ in fields}
         for field in [field for field in wanted["fields"] if field["name"] not in found] if wanted else ():
             if "default" not in field:
                 return _failing(f"the reader's field {field['name']} has no default, and the writer's schema lacks it")
             if not self._for_encoder:
-                fields.append((field["name"], self._default(field, hints.get(field["name"], ()))))
+                fields.append((field["name"], self._default(field, hints.get(field["name"], others))))
 
         def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
             _spend(count, depth, left)

@@ -73,8 +73,25 @@ def _unwrapped(hint: Any) -> Any:
     return _unwrapped(inner) if inner else real_class(hint)
 
 
+def has_aliases(kind: Any) -> bool:
+    """Says whether a pydantic dataclass renames a field."""
+    fields = getattr(kind, "__pydantic_fields__", {})
+    return any(
+        alias not in (None, name) for name, f in fields.items() for alias in (f.validation_alias, f.serialization_alias)
+    )
+
+
+def _refuse_aliases(kind: Any) -> None:
+    """We read and write a pydantic dataclass like any other, so its aliased fields would get their defaults."""
+    if has_aliases(kind):
+        raise TypeError(f"the pydantic dataclass {kind.__name__} has aliases: use a pydantic model")
+
+
 @functools.lru_cache(1024)
 def _field_names(kind: Any) -> tuple[str, ...]:
+    _refuse_aliases(kind)
+    if any(field.exclude for field in getattr(kind, "__pydantic_fields__", {}).values()):
+        raise TypeError(f"the pydantic dataclass {kind.__name__} excludes a field: use a pydantic model")
     return tuple(field.name for field in dataclasses.fields(kind))
 
 
@@ -172,6 +189,8 @@ def _load_scalar(kind: type, value: Any) -> Any:
     if found is kind:
         return value
     is_number = found in (int, float, LongNumber, decimal.Decimal)
+    if found is str and len(value) > 8 and value.isdigit() and issubclass(kind, real_class(datetime.date)):
+        raise Mismatch(f"{value!r} is not an ISO 8601 date")  # fromisoformat() takes a digit for the separator
     if (found is str and kind in _FROM_TEXT) or (is_number and kind is decimal.Decimal):
         return _FROM_TEXT[kind](str(value))
     if found is decimal.Decimal and kind is float and math.isinf(value):
@@ -232,7 +251,20 @@ def _load_literal(choices: tuple[Any, ...], value: Any) -> Any:
 
 def _fits(kind: Any, value: dict[str, Any]) -> bool:
     """Says whether a dict has a model's required fields and literals. Trying to load it could take exponential time."""
-    return fits_literals(kind, value) and all(name in value for name, _, is_required in _fields(kind) if is_required)
+    required = [keys for keys, (_, _, is_required) in zip(field_keys(kind), _fields(kind)) if is_required]
+    return fits_literals(kind, value) and not any(map(value.keys().isdisjoint, required))
+
+
+@functools.lru_cache(1024)
+def field_keys(kind: Any) -> list[set[str]]:
+    """Returns the keys under which each of _fields() may be found."""
+    keys = [{name} for name, _, _ in _fields(kind)]
+    for found, (name, field) in zip(keys, kind.model_fields.items() if is_pydantic(kind) else ()):
+        aliases = getattr(field.validation_alias, "choices", [field.validation_alias or name])
+        found.update(getattr(alias, "path", [alias])[0] for alias in aliases)
+        if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
+            found.add(name)
+    return keys
 
 
 @functools.lru_cache(1024)
@@ -374,6 +406,7 @@ class Loader:
                         raise in_field(name, error) from None
             return kind(**arguments)
 
+        _refuse_aliases(kind)
         self._models[kind] = load  # a field may have this type
         fields = [(name, self._compile(hint)) for name, hint, _ in _fields(kind)]
         return load
@@ -394,7 +427,7 @@ class Loader:
             if len(others) == 1:
                 return others[0](value)
             if type(value) is dict and (fitting := [kind for kind in models if _fits(kind, value)]):
-                best = [kind for kind in fitting if value.keys() <= {field[0] for field in _fields(kind)}] or fitting
+                best = [kind for kind in fitting if value.keys() <= set().union(*field_keys(kind))] or fitting
                 if len(best) > 1:
                     raise Mismatch(f"the value fits more than one of {names}: add a Literal field that differs")
                 return models[best[0]](value)

@@ -10,6 +10,7 @@ from ._avro_writer import encoder
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
 from ._models import Loader, choices_of
 from ._registry import AnySchema, Call, RegisteredSchema, Schema, SchemaRegistry, as_schema
+from ._unions import check_unions
 
 __all__ = ["AvroDeserializer", "AvroSerializer"]
 _T = TypeVar("_T")
@@ -86,6 +87,7 @@ class AvroDeserializer(SchemaDeserializer[_T]):
     def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None):
         super().__init__(registry)
         self._schema, self._load, self._choices = _checked(schema), Loader(into).load, choices_of(into)
+        check_unions(into)
         if self._schema and dataclasses.is_dataclass(into) and not hasattr(into, "__pydantic_fields__"):
             _check_fields(json.loads(self._schema.text), into)
 

@@ -1,5 +1,6 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
 import _thread
+import codecs
 import concurrent.futures
 import contextlib
 import datetime
@@ -192,7 +193,7 @@ class JsonDeserializer(SchemaDeserializer[_T]):
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         if is_pydantic(self._into):
-            return lambda data, header: self._into.model_validate_json(data)
+            return lambda data, header: self._into.model_validate_json(data.removeprefix(codecs.BOM_UTF8))
         loader = self._loader
         if is_union(self._into) and (title := _title_of_class(writer.schema)):
             types = types_for_title(self._into, title)
@@ -200,4 +201,4 @@ class JsonDeserializer(SchemaDeserializer[_T]):
                 return functools.partial(_refuse, title)
             loader = Loader(Union[tuple(types)], is_json=True)
         load, decode = loader.load, _decode_exactly if loader.needs_digits else _decode
-        return lambda data, header: load(decode(data.decode()))
+        return lambda data, header: load(decode(data.removeprefix(codecs.BOM_UTF8).decode()))

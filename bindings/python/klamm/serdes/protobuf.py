@@ -11,7 +11,7 @@ from .._driver import log
 from .._types import Config
 from ..errors import SerializationError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long, write_long
-from ._models import Choices, Loader, choices_of, field_choices, fields_of, is_model, item_choices
+from ._models import Choices, Loader, choices_of, field_choices, field_keys, fields_of, is_model, item_choices
 from ._protobuf_writer import fill, is_wrapper
 from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 
@@ -104,13 +104,17 @@ def _from_message(message: Any, choices: Choices) -> Any:
             return json_format.MessageToDict(message)
     if is_wrapper(message.DESCRIPTOR) and any(kind in (bool, int, float, str, bytes) for kind in choices):
         return message.value
-    hints, fields = next((field_choices(kind) for kind in choices if is_model(kind)), {}), {}
+    kind = next(filter(is_model, choices), None)
+    hints, fields = field_choices(kind) if kind else {}, {}
     for field in message.DESCRIPTOR.fields:
         allowed = hints.get(field.name, ())
         if not field.has_presence or message.HasField(field.name):
             fields[field.name] = _from_field(field, getattr(message, field.name), allowed)
         elif not allowed or NoneType in allowed or Any in allowed or object in allowed:  # or else the class's default
             fields[field.name] = None
+    for keys in field_keys(kind) if kind else ():  # pydantic takes the first alias that it finds, even with None
+        if len(keys) > 1 and any(fields.get(key) is not None for key in keys):
+            fields = {key: value for key, value in fields.items() if value is not None or key not in keys}
     return fields
 
 

@@ -1,6 +1,7 @@
 """The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
 import collections
 import ctypes
+import contextlib
 import dataclasses
 import enum
 import gc
@@ -19,7 +20,7 @@ import weakref
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Generic, Literal, TypeVar
 
 import fastavro
 import pydantic
@@ -27,6 +28,8 @@ import pytest
 from google.protobuf import descriptor_pb2, message_factory
 from klammtest.run import ROOT
 from klammtest.tables import read_table
+from pydantic.alias_generators import to_camel
+from typing_extensions import TypedDict
 
 import klamm.testing
 from klamm import SerializationContext, errors
@@ -88,6 +91,7 @@ message Payment {
 }"""
 VALIDATING = {"json.fail.invalid.schema": True}
 LATEST = {"use.latest.version": True}
+CAMEL = pydantic.ConfigDict(alias_generator=to_camel)
 
 
 @pytest.fixture(scope="module")
@@ -380,6 +384,100 @@ def test_a_pydantic_subclass_that_names_a_record_keeps_its_fields_or_is_refused(
             write(item)
 
 
+@pytest.mark.parametrize("field", [pydantic.Field("", alias="id"), pydantic.Field("", exclude=True)])
+def test_a_pydantic_dataclass_whose_aliases_or_exclusions_would_be_ignored_is_refused(registry, context, field):
+    Row = pydantic.dataclasses.dataclass(dataclasses.make_dataclass("Row", [("number", str, field)]))
+    with pytest.raises(errors.SerializationError, match="use a pydantic model"):
+        JsonSerializer(registry, {}).serialize(Row(), context)
+    with pytest.raises(TypeError, match="Row has aliases") if field.alias else contextlib.nullcontext():
+        JsonDeserializer(registry, into=list[Row])
+
+
+def holder_of(hint, style):
+    """Returns a pydantic model that reads body.lastChange, with the annotation `hint`."""
+    T = TypeVar("T")
+
+    @dataclasses.dataclass
+    class Box(Generic[T]):
+        last_change: T
+
+    if style == "path":
+        field = pydantic.Field(validation_alias=pydantic.AliasPath("body", "lastChange"))
+        return pydantic.create_model("Event", change=(hint, field))
+    body = {
+        "dataclass": model("dataclass", "Body", last_change=hint),
+        "pydantic dataclass": pydantic.dataclasses.dataclass(model("dataclass", "B", last_change=hint), config=CAMEL),
+        "TypedDict": TypedDict("Body", {"last_change": hint}),
+        "generic": Box[hint],
+        "model": pydantic.create_model("Body", __config__=CAMEL, last_change=hint),
+        "dict": dict[str, hint],
+    }[style]
+    return pydantic.create_model("Event", __config__=CAMEL, body=body)
+
+
+EVENT = record("Event", body=record("Body", lastChange=[record(name, id="int") for name in ("Paid", "Lost")]))
+
+
+@pytest.mark.parametrize("style", ["model", "dict"])
+def test_avro_finds_a_unions_class_below_a_model_or_a_dict(registry, carry, style):
+    Event = holder_of(model("pydantic", "Paid", id=int) | model("pydantic", "Lost", id=int), style)
+    value = {"body": {"lastChange": ("Lost", {"id": 1})}}
+    assert "Lost(id=1)" in repr(carry(AvroSerializer(registry, EVENT), value, AvroDeserializer(registry, into=Event)))
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "TypedDict", "generic", "path"])
+def test_avro_refuses_a_union_whose_class_pydantic_would_guess(registry, context, style):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    Shirt, Shoe = (enum.StrEnum(name, {"SMALL": "S"}) for name in ("Shirt", "Shoe"))
+    for union in (Paid | Lost, Shirt | Shoe):
+        with pytest.raises(TypeError, match="cannot choose among"):
+            AvroDeserializer(registry, into=holder_of(union, style))
+    event = holder_of(Paid | Lost, style)(body={"lastChange": Lost(id=1)})
+    with pytest.raises(errors.SerializationError, match="cannot choose among"):
+        AvroSerializer(registry, EVENT).serialize(event, context)
+    On, Off = (model("pydantic", name, state=Literal[name]) for name in ("On", "Off"))
+    for clear in (On | Off, Paid | None):
+        AvroDeserializer(registry, into=holder_of(clear, style))
+
+
+def test_avro_refuses_a_unions_dataclass_that_inherits_aliases(registry):
+    def log_of(field):
+        Paid, Lost = (dataclasses.make_dataclass(name, [(field, int, 0)]) for name in ("Paid", "Lost"))
+        return pydantic.create_model("Log", __config__=CAMEL, events=list[Paid | Lost])
+
+    AvroDeserializer(registry, into=log_of("cents"))
+    with pytest.raises(TypeError, match="Paid has aliases"):
+        AvroDeserializer(registry, into=log_of("total_cents"))
+
+
+def test_json_chooses_a_class_by_the_names_that_pydantic_reads(registry, carry):
+    Paid = model("pydantic", "Paid", cents=(int, pydantic.Field(validation_alias="total")))
+    reader = JsonDeserializer(registry, into=Paid | model("pydantic", "Lost", why=(str, "")))
+    assert carry(JsonSerializer(registry, {}), {"total": 5}, reader) == Paid(total=5)
+
+
+def test_an_absent_protobuf_field_does_not_hide_another_alias(registry, carry, messages):
+    field = pydantic.Field(validation_alias=pydantic.AliasChoices("card", "iban"))
+    message, Payment = messages["shop.Payment"], model("pydantic", "Payment", account=(str | None, field))
+    writer, reader = ProtobufSerializer(registry, message), ProtobufDeserializer(registry, message, into=Payment)
+    assert [carry(writer, value, reader).account for value in ({"iban": "DE02"}, {})] == ["DE02", None]
+
+
+def test_avro_keeps_the_time_of_a_datetime_subclass(registry, carry):
+    class Rounding(datetime):
+        def __sub__(self, other):
+            return timedelta(seconds=super().__sub__(other).total_seconds())  # as in pendulum
+
+    value = Rounding(9999, 12, 31, 23, 59, 59, 999000, UTC)
+    assert carry(AvroSerializer(registry, TIME), value, AvroDeserializer(registry)) == value
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_json_may_start_with_a_byte_order_mark(registry, context, register, style):
+    data, Row = register({}, "JSON") + '{"a": 1}'.encode("utf-8-sig"), model(style, "Row", a=int)
+    assert JsonDeserializer(registry, into=Row).deserialize(data, context) == Row(a=1)
+
+
 def test_a_json_event_keeps_its_type(registry):
     def read(schema, into, **value):
         context = SerializationContext(uuid.uuid4().hex)
@@ -605,7 +703,7 @@ def test_json_reads_a_number_with_an_exponent_as_a_float(registry, context, regi
 @pytest.mark.parametrize(
     "into, text",
     [(None, "1e999"), (int, "1e-999"), (dict[int, int], '{"1": 1, "01": 2}'), (Literal[1], "true")]
-    + [(enum.Enum("Level", "LOW"), "true")],
+    + [(enum.Enum("Level", "LOW"), "true"), (datetime, '"1710101012345"'), (date, '"1710101012"')],
 )
 def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, context, register, into, text):
     data = register({}, "JSON") + text.encode()
