@@ -116,7 +116,8 @@ Identity make(const CertificateRequest& request, X509* issuer, EVP_PKEY* issuerK
   const Certificate certificate = unsignedCertificate(request, key.get());
   X509* signer = issuer == nullptr ? certificate.get() : issuer;
   X509_set_issuer_name(certificate.get(), X509_get_subject_name(signer));
-  extend(certificate.get(), signer, NID_basic_constraints, authority ? "critical,CA:TRUE" : "critical,CA:FALSE");
+  if (request.hasBasicConstraints)
+    extend(certificate.get(), signer, NID_basic_constraints, authority ? "critical,CA:TRUE" : "critical,CA:FALSE");
   extend(certificate.get(), signer, NID_key_usage,
          authority ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature");
   if (!authority) extend(certificate.get(), signer, NID_ext_key_usage, request.client ? "clientAuth" : "serverAuth");
@@ -129,8 +130,9 @@ const std::vector<std::string> kHere = {"localhost", "127.0.0.1", "::1"};
 
 }  // namespace
 
-Authority::Authority(const std::string& name)
-    : self_(make({.commonName = name}, nullptr, nullptr, /*authority=*/true)) {}
+Authority::Authority(const std::string& name, bool hasBasicConstraints)
+    : self_(make({.commonName = name, .hasBasicConstraints = hasBasicConstraints}, nullptr, nullptr,
+                 /*authority=*/true)) {}
 
 Identity Authority::issue(const CertificateRequest& request) const {
   const Certificate issuer = certificateOf(self_.certificate);

@@ -23,12 +23,13 @@ struct CertificateRequest {
   int validToDays = 30;
   bool client = false;               ///< true for a client certificate, false for a server certificate
   std::string outerCommonName = {};  ///< a less specific common name, which precedes `commonName`
+  bool hasBasicConstraints = true;
 };
 
 /// A certificate authority. Threading: one thread at a time.
 class Authority {
  public:
-  explicit Authority(const std::string& name);
+  explicit Authority(const std::string& name, bool hasBasicConstraints = true);
   /// Issues a certificate signed by this authority.
   [[nodiscard]] Identity issue(const CertificateRequest& request) const;
   /// Returns this authority's certificate, for use in a trust store.

@@ -164,6 +164,16 @@ TEST(TlsEngine, TrustsNonRootCertificatesInTrustStore) {
   EXPECT_TRUE(leaf.client->established()) << leaf.clientError.message();
 }
 
+TEST(TlsEngine, ATrustedCertificateThatIsNoAuthorityIssuesNoOthers) {
+  const test::Authority alice("alice", /*hasBasicConstraints=*/false);
+  TlsSettings server = demanding(ClientAuth::Required);
+  server.trusted = alice.certificate();
+  TlsPair pair(withClientCertificate(alice.issue({.commonName = "admin", .client = true})), server);
+  pair.exchange();
+  EXPECT_FALSE(pair.server->established());
+  EXPECT_TRUE(has(pair.serverError, "(CN=alice,O=Klamm) was rejected: invalid CA")) << pair.serverError.message();
+}
+
 TEST(TlsEngine, IdentifiesClientByCertificate) {
   for (const ClientAuth auth : {ClientAuth::Requested, ClientAuth::Required}) {
     TlsPair pair(withClientCertificate(certificates().client), demanding(auth));

@@ -41,8 +41,19 @@ void freeCertificate(void*, void* certificate, CRYPTO_EX_DATA*, int, long, void*
          X509_check_host(reduced.get(), host, 0, kFlags, nullptr) == 1;
 }
 
-/// Completes the check of the host name. Saves the first rejected certificate, which OpenSSL would discard.
+/// As in Java, only basicConstraints or version 1 make a CA. OpenSSL also trusts the key usage of a chain's top.
+[[nodiscard]] bool isAuthority(X509* certificate) {
+  return (X509_get_extension_flags(certificate) & (EXFLAG_CA | EXFLAG_V1)) != 0;
+}
+
+/// Completes the checks of the issuers and the host name. Saves the first rejected certificate, which OpenSSL would
+/// discard.
 int onVerified(int accepted, X509_STORE_CTX* store) {
+  if (accepted == 1 && X509_STORE_CTX_get_error_depth(store) > 0 &&
+      !isAuthority(X509_STORE_CTX_get_current_cert(store))) {
+    X509_STORE_CTX_set_error(store, X509_V_ERR_INVALID_CA);
+    accepted = 0;
+  }
   if (accepted == 1 && X509_STORE_CTX_get_error_depth(store) == 0 &&
       !matchesHost(X509_STORE_CTX_get0_cert(store), X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(store), 0))) {
     X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH);
