@@ -81,7 +81,7 @@ RecordReader::Run RecordReader::nextRun(std::int64_t from, std::size_t limit) no
 }
 
 Status RecordReader::status() const {
-  if (disordered_) return fail(ErrorCode::CorruptMessage, "record offsets do not increase within the batch");
+  if (disordered_) return fail(ErrorCode::CorruptMessage, "a record's offset is out of order, or past its batch's end");
   if (damaged_)
     return fail(ErrorCode::CorruptMessage, "record batch at offset " + std::to_string(baseOffset_) +
                                                ": a record is damaged, " + std::to_string(remaining_) +

@@ -42,9 +42,9 @@ class MessageConverter {
     header_.maxTimestamp = outer.timestamp;
   }
 
-  /// Returns false, and adds nothing, if the message has another format or its offset cannot follow the last one.
+  /// Returns false, and adds nothing, if the message is a wrapper or its offset cannot follow the last one.
   [[nodiscard]] bool add(const LegacyMessage& message) {
-    if (message.magic != header_.magic || message.compressionId != 0) return false;
+    if (message.compressionId != 0) return false;
     if (header_.count == 0) header_.baseOffset = message.offset;
     const std::int64_t delta = message.offset - header_.baseOffset;
     if (header_.count > 0 && (delta <= header_.lastOffsetDelta || delta > kMaxOffsetDelta)) return false;
@@ -83,7 +83,7 @@ ConvertedMessages convertRun(const LegacyMessage& first, BytesView bytes) {
     if (!next || size + next->sizeInBytes > kMessageRunBytes) break;
     const bool hasOtherTime =
         next->isLogAppendTime != first.isLogAppendTime || (first.isLogAppendTime && next->timestamp != first.timestamp);
-    if (hasOtherTime || !converter.add(*next)) break;
+    if (next->magic != first.magic || hasOtherTime || !converter.add(*next)) break;
     size += next->sizeInBytes;
   }
   return std::move(converter).finish(size);
@@ -107,7 +107,7 @@ Result<ConvertedMessages> convertWrapper(const LegacyMessage& wrapper, bool chec
     KLAMM_TRY_ASSIGN(const auto message, readMessage(rest, checkCrcs));
     if (!message) return corruptMessage(wrapper.offset, "an inner message is missing or truncated");
     if (!converter.add(*message))
-      return corruptMessage(wrapper.offset, "an inner message has another format, or an offset out of order");
+      return corruptMessage(wrapper.offset, "an inner message is compressed, or its offset is out of order");
     rest = rest.subspan(message->sizeInBytes);
   } while (!rest.empty());
   ConvertedMessages converted = std::move(converter).finish(wrapper.sizeInBytes);

@@ -111,13 +111,20 @@ TEST_F(OldFormats, CrcsAreCheckedOnRequest) {
 
 TEST_F(OldFormats, ADamagedWrapperIsReportedAndCanBeSkipped) {
   const Buffer inner = message(1, 1, {});
-  for (const Buffer& damaged : {wrapper(7, 1, {}), wrapper(7, 1, {inner, inner}), wrapper(7, 0, {inner}),
-                                wrapper(7, 1, {inner.slice(0, 30)}), wrapper(7, 1, {wrapper(1, 1, {inner})}),
-                                wrapper(7, 0, {message(8, 0, {})}), message(7, 1, inner, 4), message(7, 0, {}, 3)}) {
+  for (const Buffer& damaged : {wrapper(7, 1, {}), wrapper(7, 1, {inner, inner}), wrapper(7, 1, {inner.slice(0, 30)}),
+                                wrapper(7, 1, {wrapper(1, 1, {inner})}), wrapper(7, 0, {message(8, 0, {})}),
+                                message(7, 1, inner, 4), message(7, 0, {}, 3)}) {
     const Buffer log = joined({damaged, fromHex(golden::kV0Gzip)});
     EXPECT_THAT(read(log, 0, /*checkCrcs=*/false), ::testing::HasSubstr("CORRUPT_MESSAGE"));
     EXPECT_EQ(read(log, 8, /*checkCrcs=*/false), kAll);
   }
+}
+
+/// The cleaner of Kafka 0.10 wrote such wrappers (KAFKA-4298).
+TEST_F(OldFormats, AWrappersFormatDecidesTheOffsetsOfMessagesInTheOtherFormat) {
+  const Buffer relative = wrapper(7, 1, {message(0, 0, asBytes("a")), message(1, 0, asBytes("b"))});
+  const Buffer absolute = wrapper(9, 0, {message(8, 1, asBytes("c")), message(9, 1, asBytes("d"))});
+  EXPECT_EQ(read(joined({relative, absolute}), 0, /*checkCrcs=*/false), "6 =a; 7 =b; 8 =c; 9 =d; ");
 }
 
 TEST_F(OldFormats, DecompressionIsBounded) {
