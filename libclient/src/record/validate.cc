@@ -138,6 +138,16 @@ ValidationResult refuseRecord(const Error& stream, std::int32_t index, std::int6
                 index);
 }
 
+/// Java's consumer cannot read such a batch. The flags follow the frame's magic number.
+bool hasLinkedLz4Blocks(const RecordBatchView& batch) {
+  constexpr std::size_t kFlagsAt = 4;
+  constexpr std::byte kIndependentBlocks{0x20};
+  if (batch.header().compressionId() != static_cast<int>(CompressionType::Lz4)) return false;
+  const Buffer payload = batch.payload();
+  const BytesView frame = payload;
+  return frame.size() > kFlagsAt && (frame[kFlagsAt] & kIndependentBlocks) == std::byte{0};
+}
+
 Error checkHeader(const BatchHeader& header, const ValidationRules& rules) {
   const auto invalid = [](std::string reason) { return Error(ErrorCode::InvalidRecord, std::move(reason)); };
   if (!compress::compressionFromId(header.compressionId()))
@@ -185,6 +195,8 @@ ValidationResult validateBatch(const RecordBatchView& batch, const ValidationRul
   const BatchHeader& header = batch.header();
   if (auto crc = batch.checkCrc(); !crc) return refuse(crc.error().code(), crc.error().context());
   if (Error error = checkHeader(header, rules)) return refuse(error.code(), error.context());
+  if (rules.fromClient && hasLinkedLz4Blocks(batch))
+    return refuse(ErrorCode::InvalidRecord, "the blocks of an LZ4 frame must be independent");
 
   const Buffer payload = batch.payload();
   const auto stream = compress::openStream(static_cast<CompressionType>(header.compressionId()), payload);

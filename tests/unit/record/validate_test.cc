@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <random>
 
+#include "compress/legacy.h"
 #include "record/batch_builder.h"
 #include "support/fixtures/hex.h"
 #include "support/fixtures/kafka_batches.h"
@@ -88,6 +89,15 @@ TEST(ValidateBatch, OffsetDeltasMustBeConsecutive) {
   const ValidationResult verdict = validated(std::move(bytes));
   EXPECT_EQ(verdict.error.code(), ErrorCode::InvalidRecord);
   EXPECT_EQ(verdict.badRecord, 0);
+}
+
+TEST(ValidateBatch, RefusesAClientsLinkedLz4BlocksWhichJavaCannotRead) {
+  std::vector<std::byte> bytes = copyOf(fromHex(golden::kFortyLz4));
+  const auto frame = std::span(bytes).subspan(BatchHeader::kSize);
+  frame[4] &= ~std::byte{0x20};
+  std::ranges::copy(copyOf(compress::withLz4HeaderChecksum(frame)), frame.begin());
+  EXPECT_EQ(validated(bytes).error.code(), ErrorCode::InvalidRecord);
+  EXPECT_FALSE(validated(bytes, {.fromClient = false}).error);
 }
 
 TEST(ValidateBatch, IdentifiesRecordWithoutRequiredKey) {
