@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "record/message_set.h"
+
 namespace klamm::broker::log {
 
 using record::BatchHeader;
@@ -98,6 +100,17 @@ Result<bool> hasBatchAfter(const File& file, std::uint64_t from, std::uint64_t e
     start += positions;
   }
   return false;
+}
+
+Result<bool> isOldMessageAt(const File& file, std::uint64_t position, std::uint64_t end) {
+  std::vector<std::byte> bytes(std::min<std::uint64_t>(BatchHeader::kSize, end - position));
+  KLAMM_TRY(file.readAt(position, bytes));
+  if (!record::startsWithMessage(bytes)) return false;
+  const std::uint64_t size = BatchHeader::kLogOverhead + std::uint64_t{loadBigEndian<std::uint32_t>(bytes.data() + 8)};
+  if (size > end - position) return false;
+  bytes.resize(size);
+  KLAMM_TRY(file.readAt(position, bytes));
+  return record::readMessage(bytes, /*checkCrc=*/true).value_or(std::nullopt).has_value();
 }
 
 }  // namespace klamm::broker::log

@@ -58,4 +58,7 @@ class BatchScanner {
 [[nodiscard]] Result<bool> hasBatchAfter(const File& file, std::uint64_t from, std::uint64_t end,
                                          std::int64_t minOffset);
 
+/// Returns true if a message in format v0 or v1 with a correct CRC starts at `position`.
+[[nodiscard]] Result<bool> isOldMessageAt(const File& file, std::uint64_t position, std::uint64_t end);
+
 }  // namespace klamm::broker::log

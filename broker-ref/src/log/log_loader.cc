@@ -207,6 +207,12 @@ Status LogLoader::recover(Segment& segment) {
 }
 
 Status LogLoader::checkTruncation(const Segment& segment, const Segment::CheckResult& check) const {
+  if (check.hasOldFormat) {
+    return fail(ErrorCode::CorruptMessage,
+                fmt::format("{}/{} has a message in format v0 or v1 at position {}, which only Apache Kafka can serve. "
+                            "Nothing was changed",
+                            log_.directory_, segmentFileName(segment.baseOffset(), ".log"), check.good));
+  }
   const bool recordsFollow =
       check.hasLaterBatches || std::any_of(log_.segments_.upper_bound(segment.baseOffset()), log_.segments_.end(),
                                            [](const auto& item) { return item.second->size() > 0; });

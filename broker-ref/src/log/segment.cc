@@ -369,6 +369,7 @@ Result<Segment::CheckResult> Segment::check(const std::function<void(const Batch
   KLAMM_CHECK(result.good <= result.stored);
   size_ = result.good;
   if (result.isWhole()) return result;
+  KLAMM_TRY_ASSIGN(result.hasOldFormat, isOldMessageAt(*open, result.good, result.stored));
   KLAMM_TRY_ASSIGN(result.hasLaterBatches, hasBatchAfter(*open, result.good, result.stored, next));
   return result;
 }

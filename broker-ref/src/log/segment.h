@@ -135,6 +135,7 @@ class Segment {
     std::int64_t nextOffset = 0;   ///< the offset after the valid batches
     bool isTorn = false;           ///< one partially written batch follows the valid ones
     bool hasLaterBatches = false;  ///< intact batches follow the damage
+    bool hasOldFormat = false;     ///< an intact message in format v0 or v1 follows the valid batches
     [[nodiscard]] bool isWhole() const noexcept { return good == stored; }
   };
   /// Reads the whole file and checks each batch's CRC and order, up to the first damaged batch. Rebuilds both indexes

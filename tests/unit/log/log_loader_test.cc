@@ -4,6 +4,8 @@
 
 #include "base/random.h"
 #include "support/fakes/faulty_disk.h"
+#include "support/fixtures/hex.h"
+#include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/log_fixture.h"
 
 namespace klamm::broker::log {
@@ -112,6 +114,26 @@ TEST(Recovery, TruncatesTrailingZerosAndGarbage) {
       const LogUnderTest again(torn);
       EXPECT_EQ(again->logEndOffset(), 5);
       EXPECT_THAT(again.records(), SizeIs(5));
+    }
+  }
+}
+
+TEST(Recovery, KeepsMessagesInAnOldFormatAndNamesIt) {
+  MemoryDisk disk;
+  ASSERT_FALSE(LogUnderTest(disk).append(batchOf({.records = 5})).error);
+  for (const auto hex : {record::golden::kV0None, record::golden::kV1Gzip}) {
+    for (const bool isClean : {false, true}) {
+      MemoryDisk old(disk);
+      const Buffer buffer = fromHex(hex);
+      const BytesView messages = buffer;
+      auto& segment = old.bytes(inDirectory(kLog0));
+      segment.insert(segment.end(), messages.begin(), messages.end());
+      const auto before = old.contents();
+      const auto log = PartitionLog::open(
+          {.disk = &old, .directory = kDirectory, .topicId = kTopicId, .cleanShutdown = isClean, .powerLost = true});
+      ASSERT_FALSE(log);
+      EXPECT_THAT(log.error().context(), testing::HasSubstr("has a message in format v"));
+      EXPECT_EQ(old.contents(), before);
     }
   }
 }
