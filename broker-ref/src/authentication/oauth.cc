@@ -137,6 +137,12 @@ class SignedValidator final : public security::TokenValidator {
 };
 
 MadeValidator unsecuredValidator(const MechanismInputs& inputs, const security::JaasConfig& jaas) {
+  if (jaas.moduleName() != "OAuthBearerLoginModule") {  // as in Kafka, listing the mechanism must not let anyone in
+    return fail(ErrorCode::InvalidConfig,
+                fmt::format("there is no OAuthBearerLoginModule in sasl.jaas.config, and no {}; set one of them, or "
+                            "remove the mechanism from this listener",
+                            kJwksKey));
+  }
   const security::LookUp option = [&](std::string_view name) { return jaas.option(name); };
   const auto skew = parseDecimal<std::int32_t>(settingOf(option, "unsecuredValidatorAllowableClockSkewMs", "0"));
   if (skew.value_or(-1) < 0)

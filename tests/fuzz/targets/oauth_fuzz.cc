@@ -92,7 +92,8 @@ class Listeners {
   const ScratchFolder folder_;
   const test::ManualClock clock_{};
   const net::KeyOwner key_{EVP_RSA_gen(kRsaBytes * 8)};
-  const std::unique_ptr<security::ServerMechanism> unsecured_ = listen({});
+  const std::unique_ptr<security::ServerMechanism> unsecured_ =
+      listen({{"sasl.jaas.config", "OAuthBearerLoginModule required;"}});
   const std::unique_ptr<security::ServerMechanism> signed_ =
       listen({{"sasl.oauthbearer.jwks.endpoint.url", "file:" + folder_.write("jwks", keySet())},
               {"sasl.oauthbearer.expected.audience", "kafka"},

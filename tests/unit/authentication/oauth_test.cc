@@ -244,7 +244,7 @@ TEST_F(OAuthBroker, DefaultValidatorTakesOnlyUnsignedTokens) {
   ASSERT_EQ(start(), "");
   EXPECT_EQ(logIn(unsecured(R"({"sub": "ann", "exp": 2e9})")), "has no signature") << "unless there are keys";
   settings.erase("sasl.oauthbearer.jwks.endpoint.url");
-  settings["sasl.jaas.config"] = R"(M required unsecuredValidatorRequiredScope="a b"
+  settings["sasl.jaas.config"] = R"(OAuthBearerLoginModule required unsecuredValidatorRequiredScope="a b"
       unsecuredValidatorPrincipalClaimName=name unsecuredValidatorAllowableClockSkewMs="1500";)";
   ASSERT_EQ(start(), "");
   EXPECT_THAT(logged, HasSubstr("anyone can log in"));
@@ -253,6 +253,13 @@ TEST_F(OAuthBroker, DefaultValidatorTakesOnlyUnsignedTokens) {
   EXPECT_THAT(logIn(unsecured(R"({"name": "ann", "exp": 2e9, "iat": 1700000002})")), HasSubstr("is not valid yet"));
   EXPECT_EQ(logIn(unsecured(R"({"name": "ann", "exp": 2e9, "scope": "a"})")), "lacks the scope b");
   EXPECT_THAT(logIn(sign()), HasSubstr("is signed"));
+}
+
+TEST_F(OAuthBroker, UnsignedTokensNeedTheLoginModuleOfOAuth) {
+  settings.clear();
+  EXPECT_THAT(start(), HasSubstr("no OAuthBearerLoginModule"));
+  settings["sasl.jaas.config"] = "org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=secret;";
+  EXPECT_THAT(start(), HasSubstr("no OAuthBearerLoginModule"));
 }
 
 TEST_F(OAuthBroker, SettingsThatCannotWorkStopTheStart) {
