@@ -103,6 +103,17 @@ void deriveListeners(Variables& variables) {
   return family == "scram" && !modules.empty() ? &modules.front() : nullptr;
 }
 
+/// Java replaces ${NAME} with a system property. Here, the name would become the password.
+[[nodiscard]] Status refuseProperties(const std::string& moduleText) {
+  KLAMM_TRY_ASSIGN(const security::JaasConfig jaas, security::JaasConfig::parse(moduleText));
+  for (const auto& [name, value] : jaas.options) {
+    if (value.find('}', value.find("${")) == std::string::npos) continue;
+    return fail(ErrorCode::InvalidConfig,
+                fmt::format("the JAAS file in KAFKA_OPTS: klamm-broker does not expand ${{...}} in {}", name));
+  }
+  return {};
+}
+
 /// Sets sasl.jaas.config from the file for each listener and mechanism that has no such key.
 [[nodiscard]] Status addJaasFile(const std::string& path, Entries& entries) {
   auto sections = readFile(path, ErrorCode::InvalidConfig).and_then(security::parseJaasFile);
@@ -119,10 +130,13 @@ void deriveListeners(Variables& variables) {
     std::vector<std::string> mechanisms = config::mechanismsOf(node, name);
     mechanisms.emplace_back(node.text("sasl.mechanism.controller.protocol"));
     mechanisms.emplace_back(node.text("sasl.mechanism.inter.broker.protocol"));
-    for (const std::string& mechanism : mechanisms)
-      if (const std::string* text = moduleFor(mechanism, modules))
-        entries.emplace(entries.begin(),
-                        lowerCase(fmt::format("listener.name.{}.{}.sasl.jaas.config", name, mechanism)), *text);
+    for (const std::string& mechanism : mechanisms) {
+      const std::string* text = moduleFor(mechanism, modules);
+      if (text == nullptr) continue;
+      KLAMM_TRY(refuseProperties(*text));
+      entries.emplace(entries.begin(), lowerCase(fmt::format("listener.name.{}.{}.sasl.jaas.config", name, mechanism)),
+                      *text);
+    }
   }
   return {};
 }

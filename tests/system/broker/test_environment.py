@@ -98,6 +98,18 @@ class EnvironmentTest(SystemTest):
             cluster.set(KAFKA_OPTS=f"-Djava.security.auth.login.config={prefix}{cluster.home}/jaas")
             cluster.restart()
 
+    def test_a_property_in_a_jaas_file_does_not_become_a_password(self):
+        cluster = self.enterContext(ComposedCluster())
+        (cluster.home / "jaas").write_text(f'KafkaServer {{ {PLAIN} user_admin="${{admin.password}}"; }};')
+        variables = cluster.variables[1] | {
+            "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT",
+            "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN",
+            "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+            "KAFKA_OPTS": f"-Djava.security.auth.login.config={cluster.home}/jaas",
+        }
+        done = run(BIN / "klamm", "broker", "--from-env", env=variables, check=False)
+        self.assertIn("does not expand ${...}", done.stderr.decode())
+
     def test_stores_passwords_and_users_come_from_files(self):
         cluster = self.enterContext(ComposedCluster())
         (cluster.home / "password").write_text("secret\n")
