@@ -353,7 +353,7 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
              shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength));
   warnAboutIgnoredQuotas(log, image);
   if (!image.foreignRecords().empty())
-    log.warn("the cluster's metadata holds delegation tokens: they are kept, but not enforced");
+    log.warn("the cluster's metadata has records such as delegation tokens: they are kept, but not enforced");
 }
 
 void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,
