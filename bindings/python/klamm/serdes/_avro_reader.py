@@ -9,7 +9,7 @@ import enum
 import functools
 import struct
 from collections.abc import Callable
-from typing import Any, NoReturn, TypeAlias
+from typing import Any, NoReturn, TypeAlias, get_args
 
 from ._avro_logical import logical_class, rescaling, to_logical
 from ._avro_schema import NAMED, PACKED, RANGES, REALS, RECORDS, AvroSchema, Node, label_of, short_name
@@ -224,6 +224,12 @@ def _models_for(record: Node, union: list[Node], choices: Choices) -> list[Any] 
     return models if literals_differ(models) else None
 
 
+def _classes_in_dict(choices: Choices) -> Choices:
+    """Returns the types for the fields of a record that becomes a dict. A scalar type says nothing about one field."""
+    hints = item_choices(choices, of_map=True)
+    return tuple(hint for hint in hints if is_model(hint) or isinstance(hint, enum.EnumType) or get_args(hint))
+
+
 def _by_literals(plain: Step, steps: dict[Any, Step], undecided: Step) -> Step:
     """Reads a record twice: its literals choose the class, whose annotations then decide the fields' types."""
 
@@ -353,7 +359,7 @@ class Decoder:
             return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
 
         def record(*kinds: Any) -> Step:
-            others = () if models else item_choices(choices, of_map=True)  # a record may become a dict
+            others = () if models else _classes_in_dict(choices)
             key = (id(written), id(wanted), kinds, *map(id, others))
             return self._once(key, lambda: self._record(written, wanted, kinds, others))
 

@@ -6,7 +6,6 @@ here, except in a long array of one primitive type.
 import contextlib
 import dataclasses
 import enum
-import functools
 import io
 import math
 import numbers
@@ -27,10 +26,8 @@ from ._models import (
     fields_of,
     in_field,
     is_model,
-    is_pydantic,
     named_fields_of,
 )
-from ._unions import check_unions
 
 with needs_extra("avro"):
     from fastavro import schemaless_writer
@@ -210,19 +207,10 @@ def _order_for_member(member: enum.Enum, enums: list[Node], labels: list[str]) -
     return [*map(label_of, named), *(label for label in labels if label not in names)]
 
 
-_check_class = functools.lru_cache(1024)(check_unions)
-
-
-def _fields_for_unions(value: Any) -> Any:
-    if is_pydantic(value):
-        _check_class(value.__class__)
-    return named_fields_of(value)
-
-
 class _Compiler:
     def __init__(self, schema: AvroSchema) -> None:
         self._schema = schema
-        self._fields_of: Convert = _fields_for_unions if any(schema.alternatives()) else fields_of
+        self._fields_of: Convert = named_fields_of if any(schema.alternatives()) else fields_of
         self._records: dict[int, Write] = {}
 
     def compile(self, node: Any) -> Write:

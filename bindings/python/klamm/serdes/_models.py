@@ -146,6 +146,13 @@ def named_fields_of(value: Any) -> Any:
     return _with_names(value, fields_of(value), None) if is_pydantic(value) else fields_of(value)
 
 
+def _unaliased(key: Any, names: abc.Collection[Any]) -> Any:
+    """Returns last_change for lastChange. A dataclass or a TypedDict inherits the aliases of the model around it."""
+    if key in names or not isinstance(key, str):
+        return key
+    return next((name for name in names if isinstance(name, str) and _letters(name) == _letters(key)), key)
+
+
 def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
     """Restores the names of the nested classes, which pydantic's model_dump() drops."""
     if getattr(value, "__pydantic_root_model__", False):
@@ -154,12 +161,12 @@ def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
     if isinstance(value, (list, tuple)) and isinstance(dumped, (list, tuple)) and len(value) == len(dumped):
         return [_with_names(item, dumped_item, hint) for item, dumped_item in zip(value, dumped)]
     if isinstance(dumped, dict) and isinstance(value, abc.Mapping):
-        return {key: _with_names(value.get(key), item, hint) for key, item in dumped.items()}
+        return {key: _with_names(value.get(_unaliased(key, value)), item, hint) for key, item in dumped.items()}
     if not isinstance(dumped, dict) or not is_model(type(value)):
         return dumped
     sources, fields = _dumped_fields(value.__class__), {}
     for key, item in dumped.items():
-        name, annotation = sources.get(key, (key, None))
+        name, annotation = sources.get(_unaliased(key, sources), (key, None))
         fields[key] = _with_names(getattr(value, name, None), item, annotation)
     return NamedFields(value, hint, fields)
 
@@ -302,6 +309,8 @@ def choices_of(*hints: Any) -> Choices:
     for hint in map(_unwrapped, hints):
         if getattr(hint, "__pydantic_root_model__", False):
             found += choices_of(_fields(hint)[0][1])
+        elif isinstance(hint, typing.TypeVar) and (hint.__bound__ or hint.__constraints__):
+            found += choices_of(*hint.__constraints__ or [hint.__bound__])
         else:
             found += choices_of(*typing.get_args(hint)) if is_union(hint) else [hint]
     return tuple(hint for index, hint in enumerate(found) if hint not in found[:index])

@@ -35,9 +35,9 @@ def _path_starts(kind: Any) -> set[str]:
     return {path.path[0] for alias in aliases for path in getattr(alias, "choices", [alias]) if hasattr(path, "path")}
 
 
-def _annotations(kind: Any) -> dict[str, Any]:
+def _annotations(kind: Any, include_extras: bool = False) -> dict[str, Any]:
     with contextlib.suppress(Exception):  # only pydantic can resolve the names of a function's local classes
-        return typing.get_type_hints(kind)
+        return typing.get_type_hints(kind, include_extras=include_extras)
     return {}
 
 
@@ -45,9 +45,16 @@ def _is_renamed(kind: Any, generator: Any) -> bool:
     """Says whether a dataclass has aliases. A plain one inherits the alias generator of the model around it."""
     if not is_model(kind) or is_pydantic(kind):
         return False
-    if has_aliases(kind):
-        return True
-    return bool(generator) and (not callable(generator) or any(generator(name) != name for name in _annotations(kind)))
+    if hasattr(kind, "__pydantic_fields__"):
+        return has_aliases(kind)
+    generator = getattr(kind, "__pydantic_config__", {"alias_generator": generator}).get("alias_generator")
+    for name, hint in _annotations(kind, include_extras=True).items():
+        if generator and (not callable(generator) or generator(name) != name):
+            return True
+        settings = (getattr(kind, name, None), *getattr(hint, "__metadata__", ()))
+        if any(getattr(field, "validation_alias", None) not in (None, name) for field in settings):
+            return True
+    return False
 
 
 class _Walk:
@@ -83,7 +90,7 @@ class _Walk:
             self._visit_model(kind, obstacle)
             return
         parts = _annotations(kind)
-        is_collection = issubclass(kind, abc.Collection) and not parts
+        is_collection = issubclass(kind, abc.Iterable) and not parts
         if not is_collection and not is_model(hint):  # a TypedDict, a NamedTuple or a generic dataclass
             obstacle = kind.__name__
         for part in (*typing.get_args(hint), *parts.values()):

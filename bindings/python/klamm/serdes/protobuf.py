@@ -113,7 +113,7 @@ def _from_message(message: Any, choices: Choices) -> Any:
         elif not allowed or NoneType in allowed or Any in allowed or object in allowed:  # or else the class's default
             fields[field.name] = None
     for keys in field_keys(kind) if kind else ():  # pydantic takes the first alias that it finds, even with None
-        if len(keys) > 1 and any(fields.get(key) is not None for key in keys):
+        if len(keys & fields.keys()) > 1 and any(fields.get(key) is not None for key in keys):
             fields = {key: value for key, value in fields.items() if value is not None or key not in keys}
     return fields
 

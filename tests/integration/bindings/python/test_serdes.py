@@ -407,10 +407,12 @@ def holder_of(hint, style):
     body = {
         "dataclass": model("dataclass", "Body", last_change=hint),
         "pydantic dataclass": pydantic.dataclasses.dataclass(model("dataclass", "B", last_change=hint), config=CAMEL),
+        "own alias": model("dataclass", "Body", change=Annotated[hint, pydantic.Field(alias="lastChange")]),
         "TypedDict": TypedDict("Body", {"last_change": hint}),
         "generic": Box[hint],
         "model": pydantic.create_model("Body", __config__=CAMEL, last_change=hint),
         "dict": dict[str, hint],
+        "bound": pydantic.create_model("Body", lastChange=TypeVar("U", bound=hint)),
     }[style]
     return pydantic.create_model("Event", __config__=CAMEL, body=body)
 
@@ -418,26 +420,32 @@ def holder_of(hint, style):
 EVENT = record("Event", body=record("Body", lastChange=[record(name, id="int") for name in ("Paid", "Lost")]))
 
 
-@pytest.mark.parametrize("style", ["model", "dict"])
-def test_avro_finds_a_unions_class_below_a_model_or_a_dict(registry, carry, style):
+@pytest.mark.parametrize("style", ["model", "dict", "bound"])
+def test_avro_finds_the_class_of_a_nested_union(registry, carry, style):
     Event = holder_of(model("pydantic", "Paid", id=int) | model("pydantic", "Lost", id=int), style)
     value = {"body": {"lastChange": ("Lost", {"id": 1})}}
     assert "Lost(id=1)" in repr(carry(AvroSerializer(registry, EVENT), value, AvroDeserializer(registry, into=Event)))
 
 
-@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "TypedDict", "generic", "path"])
-def test_avro_refuses_a_union_whose_class_pydantic_would_guess(registry, context, style):
+@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "own alias", "TypedDict", "generic", "path"])
+def test_avro_refuses_a_union_whose_class_pydantic_would_guess(registry, style):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
     Shirt, Shoe = (enum.StrEnum(name, {"SMALL": "S"}) for name in ("Shirt", "Shoe"))
     for union in (Paid | Lost, Shirt | Shoe):
         with pytest.raises(TypeError, match="cannot choose among"):
             AvroDeserializer(registry, into=holder_of(union, style))
-    event = holder_of(Paid | Lost, style)(body={"lastChange": Lost(id=1)})
-    with pytest.raises(errors.SerializationError, match="cannot choose among"):
-        AvroSerializer(registry, EVENT).serialize(event, context)
     On, Off = (model("pydantic", name, state=Literal[name]) for name in ("On", "Off"))
     for clear in (On | Off, Paid | None):
         AvroDeserializer(registry, into=holder_of(clear, style))
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "TypedDict"])
+def test_avro_writes_a_unions_class_under_an_inherited_alias(registry, carry, style):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    union = [record("Paid", id="int"), record("Lost", id="int", why=("int", 0))]
+    writer = AvroSerializer(registry, record("Event", body=record("Body", lastChange=union)))
+    event = holder_of(Paid | Lost, style)(body={"lastChange": Lost(id=1)})
+    assert carry(writer, event, AvroDeserializer(registry)) == {"body": {"lastChange": {"id": 1, "why": 0}}}
 
 
 def test_avro_refuses_a_unions_dataclass_that_inherits_aliases(registry):
