@@ -383,13 +383,17 @@ Status Segment::truncateFile(std::uint64_t size) {
 
 Status Segment::rebuildIndexes() {
   forgetIndexes();
-  KLAMM_TRY_ASSIGN(const auto open, file());
-  BatchScanner scanner(*open, 0, size_, BatchScanner::kHeadersOnly);
-  for (;;) {
-    KLAMM_TRY_ASSIGN(const auto found, scanner.next());
-    if (!found) break;
-    indexBatch(found->location());
+  std::uint64_t end = 0;
+  const Status read = forEachHeader(0, [&](const BatchHeader& header, std::uint64_t position) {
+    indexBatch(BatchLocation::of(header, position));
+    end = position + header.sizeInBytes();
+    return true;
+  });
+  if (end < size_) {  // the batches that cannot be read must not expire with the older ones before them
+    const std::int64_t written = disk_.modificationTime(path(".log")).value_or(created_);
+    largest_->timestamp = std::max(largest_->timestamp, written);
   }
+  KLAMM_TRY(read);
   indexesChecked_ = true;
   durable_ = false;
   // On failure, the indexes stay in memory until the next flush.

@@ -69,6 +69,32 @@ TEST(Damage, RecordsAppendedAfterADamagedLastBatchAreReadable) {
   }
 }
 
+TEST(Damage, RecordsAfterADamagedHeaderDoNotExpireWithThoseBeforeIt) {
+  LogConfig config;
+  config.retentionMs = 1000;
+  config.indexIntervalBytes = 1;
+  MemoryDisk disk;
+  disk.setTime(kNow);
+  {
+    const LogUnderTest log(disk, config);
+    for (const int age : {5000, 4000, 3000, 0}) ASSERT_FALSE(log.append(batchOf({.timestamp = kNow - age})).error);
+    ASSERT_TRUE(log->roll(kNow));
+    ASSERT_FALSE(log.append(batchOf({})).error);
+    ASSERT_TRUE(log->close());
+  }
+  const std::size_t last = disk.bytes(inDirectory(kLog0)).size() / 4 * 3;
+  ASSERT_TRUE(disk.remove(inDirectory("00000000000000000000.timeindex")));
+  constexpr std::size_t kLengthAt = 9, kMagicAt = 16;
+  for (const std::size_t field : {kLengthAt, kMagicAt}) {
+    MemoryDisk damaged(disk);
+    damaged.bytes(inDirectory(kLog0))[last + field] = std::byte{7};
+    const LogUnderTest again(damaged, config, /*clean=*/true);
+    again->setHighWatermark(again->logEndOffset());
+    for (int check = 0; check < 2; ++check) EXPECT_EQ(again->firstRetainedOffset(kNow), 0) << field;
+    EXPECT_GT(again->firstRetainedOffset(kNow + 2000), 0) << field;
+  }
+}
+
 /// No checksum covers a batch's base offset.
 TEST(Damage, ALastBatchWithAnOffsetBelowItsSegmentIsTruncated) {
   MemoryDisk disk;
