@@ -79,7 +79,7 @@ def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypat
     server.socket = context.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     login = ["--override=listeners=SASL_SSL://127.0.0.1:0", "--override=sasl.enabled.mechanisms=OAUTHBEARER"]
-    login.append("--override=sasl.jaas.config=OAuthBearerLoginModule required;")
+    login.append("--override=listener.name.sasl_ssl.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required;")
     broker = subprocess.Popen([SCRIPTS / "klamm-broker", "tls.properties", *login], stdout=subprocess.PIPE, text=True)
     request.addfinalizer(broker.kill)
     address = broker.stdout.readline().split()[1]

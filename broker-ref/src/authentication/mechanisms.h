@@ -20,6 +20,7 @@ struct MechanismInputs {
   /// Tries "listener.name.LISTENER.MECHANISM.KEY", then "listener.name.LISTENER.KEY", then KEY and its default. Valid
   /// only while the mechanism is being made.
   security::LookUp lookUp = {};
+  bool hasOwnJaasConfig = false;  ///< sasl.jaas.config has both prefixes, which Kafka requires
   ScramLookUp scramUsers = {};
   const Clock* clock = nullptr;
   Log log = {};

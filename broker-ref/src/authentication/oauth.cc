@@ -137,10 +137,11 @@ class SignedValidator final : public security::TokenValidator {
 };
 
 MadeValidator unsecuredValidator(const MechanismInputs& inputs, const security::JaasConfig& jaas) {
-  if (jaas.moduleName() != "OAuthBearerLoginModule") {  // as in Kafka, listing the mechanism must not let anyone in
+  // As in Kafka, settings that are meant for another listener or mechanism must not let anyone in.
+  if (!inputs.hasOwnJaasConfig || jaas.moduleName() != "OAuthBearerLoginModule") {
     return fail(ErrorCode::InvalidConfig,
-                fmt::format("there is no OAuthBearerLoginModule in sasl.jaas.config, and no {}; set one of them, or "
-                            "remove the mechanism from this listener",
+                fmt::format("{} is missing; set it, or remove the mechanism from this listener. Unsigned tokens need "
+                            "OAuthBearerLoginModule in listener.name.LISTENER.oauthbearer.sasl.jaas.config",
                             kJwksKey));
   }
   const security::LookUp option = [&](std::string_view name) { return jaas.option(name); };

@@ -115,6 +115,10 @@ std::optional<std::string> BrokerConfig::forListener(std::string_view listener, 
   return row->defaultValue;
 }
 
+std::string jaasKeyOf(std::string_view listener, std::string_view mechanism) {
+  return keyFor({lowerCase(listener), "sasl.jaas.config", lowerCase(mechanism)});
+}
+
 std::vector<std::string> BrokerConfig::list(BrokerKey key) const { return splitList(text(key)); }
 bool BrokerConfig::isSet(BrokerKey key) const { return entries_.contains(key.row().name); }
 void BrokerConfig::set(BrokerKey key, std::string value) {

@@ -56,5 +56,7 @@ struct ScopedKey {
   std::string mechanism = {};  ///< in lower case, or empty
 };
 [[nodiscard]] ScopedKey scopeOf(std::string_view key);
+/// Returns "listener.name.<listener>.<mechanism>.sasl.jaas.config", in lower case.
+[[nodiscard]] std::string jaasKeyOf(std::string_view listener, std::string_view mechanism);
 
 }  // namespace klamm::broker::config

@@ -132,10 +132,10 @@ void deriveListeners(Variables& variables) {
     mechanisms.emplace_back(node.text("sasl.mechanism.inter.broker.protocol"));
     for (const std::string& mechanism : mechanisms) {
       const std::string* text = moduleFor(mechanism, modules);
-      if (text == nullptr) continue;
+      const std::string key = config::jaasKeyOf(name, mechanism);
+      if (text == nullptr || node.entries().contains(key)) continue;
       KLAMM_TRY(refuseProperties(*text));
-      entries.emplace(entries.begin(), lowerCase(fmt::format("listener.name.{}.{}.sasl.jaas.config", name, mechanism)),
-                      *text);
+      entries.emplace(entries.begin(), key, *text);
     }
   }
   return {};

@@ -114,6 +114,7 @@ Status enableMechanisms(ListenerConfig& listener, const config::BrokerConfig& co
   for (const std::string& name : config::mechanismsOf(config, listener.name)) {
     services.mechanism = name;
     services.lookUp = [&](std::string_view key) { return config.forListener(listener.name, name, key); };
+    services.hasOwnJaasConfig = config.entries().contains(config::jaasKeyOf(listener.name, name));
     auto made = authentication::makeMechanism(services);
     if (!made) return mechanismError(listener.name, name + " (sasl.enabled.mechanisms)", made.error());
     const auto maxSession = parseDecimal<std::int64_t>(services.lookUp("connections.max.reauth.ms").value_or(""));

@@ -85,7 +85,7 @@ class Listeners {
       return settings.contains(key) ? std::optional(settings.at(key)) : std::nullopt;
     };
     return broker::authentication::makeOAuthBearer(
-               {.mechanism = "OAUTHBEARER", .lookUp = lookUp, .scramUsers = {}, .clock = &clock_})
+               {.mechanism = "OAUTHBEARER", .lookUp = lookUp, .hasOwnJaasConfig = true, .clock = &clock_})
         .value();
   }
 

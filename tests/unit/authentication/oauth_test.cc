@@ -87,8 +87,8 @@ class OAuthBroker : public testing::Test {
       return settings.contains(key) ? std::optional(settings.at(key)) : std::nullopt;
     };
     const Log log([this](LogLevel, std::string_view line) { logged = line; });
-    auto made =
-        makeMechanism({.mechanism = "OAUTHBEARER", .lookUp = lookUp, .scramUsers = {}, .clock = &clock, .log = log});
+    auto made = makeMechanism(
+        {.mechanism = "OAUTHBEARER", .lookUp = lookUp, .hasOwnJaasConfig = true, .clock = &clock, .log = log});
     if (!made) return made.error().context();
     mechanism = *std::move(made);
     return "";
@@ -257,9 +257,9 @@ TEST_F(OAuthBroker, DefaultValidatorTakesOnlyUnsignedTokens) {
 
 TEST_F(OAuthBroker, UnsignedTokensNeedTheLoginModuleOfOAuth) {
   settings.clear();
-  EXPECT_THAT(start(), HasSubstr("no OAuthBearerLoginModule"));
+  EXPECT_THAT(start(), HasSubstr("need OAuthBearerLoginModule"));
   settings["sasl.jaas.config"] = "org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=secret;";
-  EXPECT_THAT(start(), HasSubstr("no OAuthBearerLoginModule"));
+  EXPECT_THAT(start(), HasSubstr("need OAuthBearerLoginModule"));
 }
 
 TEST_F(OAuthBroker, SettingsThatCannotWorkStopTheStart) {

@@ -19,6 +19,20 @@ std::string rejection(const config::BrokerConfig::Entries& entries) {
   return result ? "accepted" : result.error().context();
 }
 
+TEST(ListenerConfig, AcceptsUnsignedTokensOnlyWithItsOwnLoginModule) {
+  const auto starts = [](const std::string& key) {
+    std::vector<std::string> warnings;
+    const auto config = config::makeChecked({{"listeners", "SASL_PLAINTEXT://:0"},
+                                             {"sasl.enabled.mechanisms", "OAUTHBEARER"},
+                                             {key, "OAuthBearerLoginModule required;"}},
+                                            warnings);
+    ListenerConfig listener = listenersOf(config.value()).value().front();
+    return enableMechanisms(listener, *config, {.clock = &systemClock()}).has_value();
+  };
+  EXPECT_FALSE(starts("sasl.jaas.config"));
+  EXPECT_TRUE(starts("listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config"));
+}
+
 TEST(ListenerConfig, ListensOnLoopbackByDefault) {
   const auto result = listeners({});
   ASSERT_TRUE(result);
