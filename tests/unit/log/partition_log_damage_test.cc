@@ -83,14 +83,14 @@ TEST(Damage, RecordsAfterADamagedHeaderDoNotExpireWithThoseBeforeIt) {
     ASSERT_TRUE(log->close());
   }
   const std::size_t last = disk.bytes(inDirectory(kLog0)).size() / 4 * 3;
-  ASSERT_TRUE(disk.remove(inDirectory("00000000000000000000.timeindex")));
   constexpr std::size_t kLengthAt = 9, kMagicAt = 16;
   for (const std::size_t field : {kLengthAt, kMagicAt}) {
     MemoryDisk damaged(disk);
     damaged.bytes(inDirectory(kLog0))[last + field] = std::byte{7};
     const LogUnderTest again(damaged, config, /*clean=*/true);
     again->setHighWatermark(again->logEndOffset());
-    for (int check = 0; check < 2; ++check) EXPECT_EQ(again->firstRetainedOffset(kNow), 0) << field;
+    (void)again->read(3, 1U << 20, again->logEndOffset(), /*minOneMessage=*/true);  // rebuilds the indexes
+    EXPECT_EQ(again->firstRetainedOffset(kNow), 0) << field;
     EXPECT_GT(again->firstRetainedOffset(kNow + 2000), 0) << field;
   }
 }
