@@ -98,7 +98,10 @@ static struct {
 /* ---- Any thread, without the GIL ---- */
 
 static void signal_and_unlock(Mailbox* self) {
-  if (!self->has_mail) self->has_mail = write(self->write_end, "", 1) == 1;
+  if (!self->has_mail) {
+    self->has_mail = true; /* first, so that a thread that the pipe wakes finds the mail */
+    if (write(self->write_end, "", 1) != 1) self->has_mail = false;
+  }
   pthread_mutex_unlock(&self->mutex);
 }
 
