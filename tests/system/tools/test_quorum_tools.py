@@ -167,10 +167,10 @@ log.dirs={folder}/data
                     lambda: log.read_text()[-2000:],
                 )
                 tool = ["metadata-quorum", *self.servers]
-                self.wait_until(
-                    lambda: '"id": 2'
-                    in klamm(*tool, "describe", "--status").stdout.decode().split("CurrentObservers")[1],
-                    "the controller observes",
+                caught_up = re.compile(rb"^2\s.*\t\d{13} *\t\d{13} *\tObserver", re.M)
+                self.wait_until(  # Kafka refuses to add an observer that has never caught up
+                    lambda: caught_up.search(klamm(*tool, "describe", "--replication").stdout),
+                    "the controller observes, and has caught up",
                 )
                 added = klamm(*tool, "--command-config", config, "add-controller").stdout.decode()
                 directory = re.fullmatch(
