@@ -25,6 +25,7 @@ _MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 _ISSUER = "bearer.auth.issuer.endpoint.url"
 _FINAL_TOKEN_STATUSES = {*range(300, 416), 501, 505} - {408}
 _TOKEN_ERROR_FIELDS = ("error", "error_description", "errorCode", "errorSummary")  # RFC 6749's and Okta's
+_VERSION_3, _BASIC_CONSTRAINTS = bytes.fromhex("a003020102"), bytes.fromhex("0603551d13")  # in DER; RFC 5280
 _MALFORMED = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
 
 
@@ -60,6 +61,11 @@ def _split_user(url: str, key: str) -> tuple[str, str]:
     raise ConfigError(f"{key} must have the form http://host:port or https://host:port")
 
 
+def _is_false_authority(der: bytes) -> bool:
+    """OpenSSL takes a trusted certificate for a CA by its key usage. Java needs basicConstraints or version 1."""
+    return _VERSION_3 in der[:16] and _BASIC_CONSTRAINTS not in der
+
+
 def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLContext:
     """Reads the files each time, because certificates are renewed. During a renewal, they may be unusable."""
     store = "truststore"
@@ -67,10 +73,16 @@ def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLCon
         file, text = settings[TLS + "truststore.location"], settings[TLS + "truststore.certificates"]
         context = ssl.create_default_context(cafile=file or None, cadata=text or None)
         store = "keystore"
-        if file := settings[TLS + "keystore.location"]:
-            context.load_cert_chain(file, password=settings[TLS + "key.password"])
+        if keystore := settings[TLS + "keystore.location"]:
+            context.load_cert_chain(keystore, password=settings[TLS + "key.password"])
     except OSError as error:
         raise error_type(f"cannot load {TLS}{store}.* as PEM: {error}") from None
+    has_several = bool(file or text) and context.cert_store_stats()["x509"] > 1
+    if has_several and any(map(_is_false_authority, context.get_ca_certs(binary_form=True))):
+        raise error_type(
+            f"{TLS}truststore.* has a certificate that may sign others, but has no basicConstraints: "
+            "remove it, or trust only it"
+        )
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # since Python 3.13; it refuses CAs that Kafka's clients accept
     context.check_hostname = bool(settings[TLS + "endpoint.identification.algorithm"])
     return context

@@ -28,22 +28,12 @@ namespace {
   return reason == nullptr ? "unknown reason" : reason;
 }
 
-[[nodiscard]] BioOwner memory(const std::string& text) {
-  return BioOwner(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
-}
-
 /// OpenSSL's password callback. Without it, OpenSSL would prompt on the terminal.
 int passwordCallback(char* buffer, int size, int, void* data) {
   const auto& password = *static_cast<const std::string*>(data);
   const auto length = std::min<std::size_t>(password.size(), static_cast<std::size_t>(size));
   std::memcpy(buffer, password.data(), length);
   return static_cast<int>(length);
-}
-
-/// Returns the next certificate in the PEM text, or null at the end.
-[[nodiscard]] CertificateOwner nextCertificate(BIO* bio) {
-  std::string none;
-  return CertificateOwner(PEM_read_bio_X509(bio, nullptr, &passwordCallback, &none));
 }
 
 /// Trusts the system's certificates. A bundled OpenSSL knows only the paths of the distribution that built it.
@@ -144,7 +134,7 @@ class ContextBuilder {
       return {};
     }
     X509_STORE* store = SSL_CTX_get_cert_store(context_);
-    const BioOwner bio = memory(*settings_.trusted);
+    const BioOwner bio = memoryBio(*settings_.trusted);
     int count = 0;
     while (const CertificateOwner certificate = nextCertificate(bio.get())) {
       if (X509_STORE_add_cert(store, certificate.get()) != 1)
@@ -169,7 +159,7 @@ class ContextBuilder {
   }
 
   [[nodiscard]] Status setOwnCertificate() {
-    const BioOwner keyBio = memory(*settings_.privateKey);
+    const BioOwner keyBio = memoryBio(*settings_.privateKey);
     std::string password = settings_.keyPassword;
     const KeyOwner key(PEM_read_bio_PrivateKey(keyBio.get(), nullptr, &passwordCallback, &password));
     if (!key) {
@@ -180,7 +170,7 @@ class ContextBuilder {
       return refuse("{}: found no readable private key (-----BEGIN PRIVATE KEY-----): {}", settings_.keyFrom,
                     opensslMessage());
     }
-    const BioOwner chain = memory(*settings_.certificateChain);
+    const BioOwner chain = memoryBio(*settings_.certificateChain);
     CertificateOwner leaf = nextCertificate(chain.get());
     if (!leaf)
       return refuse("{}: found no readable certificate (-----BEGIN CERTIFICATE-----): {}", settings_.keyFrom,

@@ -1,15 +1,17 @@
 #pragma once
-// Smart pointers for OpenSSL objects. Private to this directory and to security/.
+// Smart pointers and helpers for OpenSSL objects. Private to this directory and to security/.
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 
 #include <memory>
 #include <new>
 #include <string>
+#include <string_view>
 
 namespace klamm::net {
 
@@ -29,6 +31,17 @@ using CertificateOwner = Owner<X509, &X509_free>;
 using KeyOwner = Owner<EVP_PKEY, &EVP_PKEY_free>;
 using SslOwner = Owner<SSL, &SSL_free>;
 using ContextOwner = Owner<SSL_CTX, &SSL_CTX_free>;
+
+/// Returns a BIO that reads `text`, which must outlive it.
+[[nodiscard]] inline BioOwner memoryBio(std::string_view text) {
+  return BioOwner(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
+}
+
+/// Returns the next certificate in the PEM text, or null at the end.
+[[nodiscard]] inline CertificateOwner nextCertificate(BIO* bio) {
+  char noPassword[] = "";  // otherwise OpenSSL could prompt on the terminal
+  return CertificateOwner(PEM_read_bio_X509(bio, nullptr, nullptr, noPassword));
+}
 
 /// Returns what `print` writes to the BIO that it gets.
 template <class Print>

@@ -29,7 +29,7 @@ Result<net::KeyOwner> signingKey(const AssertionSettings& settings, ErrorCode co
                 "an assertion needs sasl.oauthbearer.assertion.private.key.file or sasl.oauthbearer.assertion.file");
   }
   KLAMM_TRY_ASSIGN(const std::string pem, readFile(settings.keyFile, code));
-  const net::BioOwner bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  const net::BioOwner bio = net::memoryBio(pem);
   std::string passphrase = settings.passphrase;  // never null, so that OpenSSL does not prompt
   net::KeyOwner key(PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, passphrase.data()));
   ERR_clear_error();

@@ -288,6 +288,17 @@ def test_tls_checks_both_sides(server, tmp_path, monkeypatch):
     assert server.read(config | {"schema.registry.ssl.endpoint.identification.algorithm": ""}) == 7
 
 
+def test_a_trusted_certificate_that_is_no_authority_cannot_pose_as_another_server(server, tmp_path, monkeypatch):
+    subprocess.run([BIN / "klamm-test-certificates", tmp_path], check=True)
+    monkeypatch.setenv("no_proxy", "*")
+    server.tls, server.url = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), server.url.replace("http", "https")
+    server.tls.load_cert_chain(tmp_path / "forged.pem")
+    alice, authority = (tmp_path / "no-ca.pem").read_text(), (tmp_path / "ca.pem").read_text()
+    with pytest.raises(ConfigError, match="no basicConstraints"):
+        server.read({"schema.registry.ssl.truststore.certificates": authority + alice})
+    assert server.read({"schema.registry.ssl.truststore.certificates": alice}) == 7
+
+
 def test_a_store_in_the_middle_of_its_renewal_is_a_transient_failure(server, tmp_path):
     subprocess.run([BIN / "klamm-test-certificates", tmp_path], check=True)
     config = {"schema.registry.url": "https://r", "schema.registry.ssl.truststore.location": tmp_path / "ca.pem"}
