@@ -146,11 +146,22 @@ def named_fields_of(value: Any) -> Any:
     return _with_names(value, fields_of(value), None) if is_pydantic(value) else fields_of(value)
 
 
-def _unaliased(key: Any, names: abc.Collection[Any]) -> Any:
-    """Returns last_change for lastChange. A dataclass or a TypedDict inherits the aliases of the model around it."""
-    if key in names or not isinstance(key, str):
-        return key
-    return next((name for name in names if isinstance(name, str) and _letters(name) == _letters(key)), key)
+def _unaliased(dumped: dict[Any, Any], names: abc.Collection[Any]) -> dict[Any, Any]:
+    """Returns the name behind each key that has changed in the dump of a dataclass or a mapping.
+
+    pydantic does not tell their aliases, which may be inherited. So keys are paired by their letters, then by order.
+    """
+    keys, lost = [key for key in dumped if key not in names], [name for name in names if name not in dumped]
+    by_letters = {_letters(str(name)): name for name in lost}
+    found = {}
+    if len(by_letters) == len(lost):
+        found = {key: by_letters.pop(_letters(str(key))) for key in keys if _letters(str(key)) in by_letters}
+        keys, lost = [key for key in keys if key not in found], list(by_letters.values())
+    if len(keys) == len(lost):
+        return found | dict(zip(keys, lost))
+    if lost and (nested := [key for key in keys if isinstance(dumped[key], (dict, list, tuple))]):
+        raise Mismatch(f"cannot tell which field pydantic has dumped as {nested[0]!r}: hold it in a pydantic model")
+    return found
 
 
 def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
@@ -161,12 +172,15 @@ def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
     if isinstance(value, (list, tuple)) and isinstance(dumped, (list, tuple)) and len(value) == len(dumped):
         return [_with_names(item, dumped_item, hint) for item, dumped_item in zip(value, dumped)]
     if isinstance(dumped, dict) and isinstance(value, abc.Mapping):
-        return {key: _with_names(value.get(_unaliased(key, value)), item, hint) for key, item in dumped.items()}
+        names = _unaliased(dumped, value)
+        return {key: _with_names(value.get(names.get(key, key)), item, hint) for key, item in dumped.items()}
     if not isinstance(dumped, dict) or not is_model(type(value)):
         return dumped
     sources, fields = _dumped_fields(value.__class__), {}
+    names = {} if is_pydantic(value) else _unaliased(dumped, [field.name for field in dataclasses.fields(value)])
     for key, item in dumped.items():
-        name, annotation = sources.get(_unaliased(key, sources), (key, None))
+        origin = names.get(key, key)
+        name, annotation = sources.get(origin, (origin, None))
         fields[key] = _with_names(getattr(value, name, None), item, annotation)
     return NamedFields(value, hint, fields)
 

@@ -439,13 +439,22 @@ def test_avro_refuses_a_union_whose_class_pydantic_would_guess(registry, style):
         AvroDeserializer(registry, into=holder_of(clear, style))
 
 
-@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "TypedDict"])
-def test_avro_writes_a_unions_class_under_an_inherited_alias(registry, carry, style):
+@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "own alias", "TypedDict"])
+def test_avro_writes_a_unions_class_under_an_alias(registry, carry, style):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
     union = [record("Paid", id="int"), record("Lost", id="int", why=("int", 0))]
     writer = AvroSerializer(registry, record("Event", body=record("Body", lastChange=union)))
     event = holder_of(Paid | Lost, style)(body={"lastChange": Lost(id=1)})
     assert carry(writer, event, AvroDeserializer(registry)) == {"body": {"lastChange": {"id": 1, "why": 0}}}
+
+
+def test_avro_refuses_to_write_a_class_whose_field_it_cannot_find(registry, context):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    hidden, change = Annotated[int, pydantic.Field(exclude=True)], pydantic.Field(alias="lastChange")
+    Body = model("dataclass", "Body", secret=hidden, change=Annotated[Paid | Lost, change])
+    event = pydantic.create_model("Event", body=Body)(body={"secret": 1, "lastChange": Lost(id=1)})
+    with pytest.raises(errors.SerializationError, match="dumped as 'lastChange'"):
+        AvroSerializer(registry, EVENT).serialize(event, context)
 
 
 def test_avro_refuses_a_unions_dataclass_that_inherits_aliases(registry):
