@@ -25,7 +25,7 @@ _MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 _ISSUER = "bearer.auth.issuer.endpoint.url"
 _FINAL_TOKEN_STATUSES = {*range(300, 416), 501, 505} - {408}
 _TOKEN_ERROR_FIELDS = ("error", "error_description", "errorCode", "errorSummary")  # RFC 6749's and Okta's
-_VERSION_3, _BASIC_CONSTRAINTS = bytes.fromhex("a003020102"), bytes.fromhex("0603551d13")  # in DER; RFC 5280
+_EXTENSIONS, _BASIC_CONSTRAINTS = 0xA3, bytes.fromhex("0603551d13")  # a tag and an OID of RFC 5280
 _MALFORMED = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
 
 
@@ -61,9 +61,26 @@ def _split_user(url: str, key: str) -> tuple[str, str]:
     raise ConfigError(f"{key} must have the form http://host:port or https://host:port")
 
 
+def _elements(der: bytes) -> list[tuple[int, bytes]]:
+    """Splits DER, which OpenSSL has already checked, into tags and contents."""
+    found = []
+    while der:
+        start = 2 + max(der[1] - 0x80, 0)
+        end = start + (int.from_bytes(der[2:start], "big") if start > 2 else der[1])
+        found.append((der[0], der[start:end]))
+        der = der[end:]
+    return found
+
+
 def _is_false_authority(der: bytes) -> bool:
     """OpenSSL takes a trusted certificate for a CA by its key usage. Java needs basicConstraints or version 1."""
-    return _VERSION_3 in der[:16] and _BASIC_CONSTRAINTS not in der
+    (_, certificate), *_ = _elements(der)
+    (_, signed), *_ = _elements(certificate)
+    fields = dict(_elements(signed))
+    if _EXTENSIONS not in fields:
+        return False
+    (_, extensions), *_ = _elements(fields[_EXTENSIONS])
+    return not any(extension.startswith(_BASIC_CONSTRAINTS) for _, extension in _elements(extensions))
 
 
 def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLContext:
