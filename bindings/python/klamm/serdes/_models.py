@@ -151,11 +151,17 @@ def _unaliased(dumped: dict[Any, Any], names: abc.Collection[Any]) -> dict[Any, 
 
     pydantic does not tell their aliases, which may be inherited. So keys are paired by their letters, then by order.
     """
-    keys, lost = [key for key in dumped if key not in names], [name for name in names if name not in dumped]
+    keys = [key for key in dumped if key not in names]
+    if not keys:
+        return {}
+    lost = [name for name in names if name not in dumped]
     by_letters = {_letters(str(name)): name for name in lost}
     found = {}
     if len(by_letters) == len(lost):
-        found = {key: by_letters.pop(_letters(str(key))) for key in keys if _letters(str(key)) in by_letters}
+        for key in keys:
+            letters = _letters(str(key))
+            if letters in by_letters:
+                found[key] = by_letters.pop(letters)
         keys, lost = [key for key in keys if key not in found], list(by_letters.values())
     if len(keys) == len(lost):
         return found | dict(zip(keys, lost))
