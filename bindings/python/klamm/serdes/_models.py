@@ -185,7 +185,7 @@ def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
     sources, fields = _dumped_fields(value.__class__), {}
     names = {} if is_pydantic(value) else _unaliased(dumped, [field.name for field in dataclasses.fields(value)])
     for key, item in dumped.items():
-        origin = names.get(key, key)
+        origin: Any = names.get(key, key)
         name, annotation = sources.get(origin, (origin, None))
         fields[key] = _with_names(getattr(value, name, None), item, annotation)
     return NamedFields(value, hint, fields)
