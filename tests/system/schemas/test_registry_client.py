@@ -105,8 +105,10 @@ class RegistryClient(harness.SystemTest):
 
     def test_a_trusted_certificate_that_is_no_authority_cannot_pose_as_another_server(self):
         url, store = self.serve("forged.pem"), self.home / "ca.pem"
-        store.write_text(store.read_text() + (self.home / "no-ca.pem").read_text())
-        self.assertRegex(client(url, self.trust), "CN=alice.*no basicConstraints.*" + DENIED)
+        authority, alice = store.read_text(), (self.home / "no-ca.pem").read_text()
+        for label in ("CERTIFICATE", "TRUSTED CERTIFICATE"):
+            store.write_text(authority + alice.replace("CERTIFICATE", label))
+            self.assertRegex(client(url, self.trust), "CN=alice.*no basic constraints.*" + DENIED)
         self.assertEqual(client(self.serve(), self.trust), "ok")
         shutil.copy(self.home / "no-ca.pem", store)  # alone, its holder is the only server that can be meant
         self.assertEqual(client(url, self.trust), "ok")

@@ -97,7 +97,7 @@ def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLCon
     has_several = bool(file or text) and context.cert_store_stats()["x509"] > 1
     if has_several and any(map(_is_false_authority, context.get_ca_certs(binary_form=True))):
         raise error_type(
-            f"{TLS}truststore.* has a certificate that may sign others, but has no basicConstraints: "
+            f"{TLS}truststore.* has a certificate that may sign others, but has no basic constraints: "
             "remove it, or trust only it"
         )
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # since Python 3.13; it refuses CAs that Kafka's clients accept

@@ -294,7 +294,7 @@ def test_a_trusted_certificate_that_is_no_authority_cannot_pose_as_another_serve
     server.tls, server.url = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), server.url.replace("http", "https")
     server.tls.load_cert_chain(tmp_path / "forged.pem")
     alice, authority = (tmp_path / "no-ca.pem").read_text(), (tmp_path / "ca.pem").read_text()
-    with pytest.raises(ConfigError, match="no basicConstraints"):
+    with pytest.raises(ConfigError, match="no basic constraints"):
         server.read({"schema.registry.ssl.truststore.certificates": authority + alice})
     assert server.read({"schema.registry.ssl.truststore.certificates": alice}) == 7
 
