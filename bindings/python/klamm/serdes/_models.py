@@ -7,6 +7,7 @@ import enum
 import functools
 import itertools
 import math
+import operator
 import typing
 import uuid
 from collections import abc
@@ -16,6 +17,8 @@ from typing import Any, TypeAlias
 Convert: TypeAlias = abc.Callable[[Any], Any]
 Choices: TypeAlias = tuple[Any, ...]
 """The types that the application's class allows for a value. It is empty if the class does not say."""
+_Path: TypeAlias = tuple[Any, ...]
+"""The names, keys and indexes that lead to a value in a dump without aliases."""
 
 
 def real_class(kind: Any) -> Any:
@@ -143,59 +146,81 @@ def _types_in(hint: Any, outer: Choices = ()) -> list[Any]:
 
 
 def named_fields_of(value: Any) -> Any:
-    return _with_names(value, fields_of(value), None) if is_pydantic(value) else fields_of(value)
+    return _Names(value).restore(value, fields_of(value), None, ()) if is_pydantic(value) else fields_of(value)
 
 
-def _unaliased(dumped: dict[Any, Any], names: abc.Collection[Any]) -> dict[Any, Any]:
-    """Returns the name behind each key that has changed in the dump of a dataclass or a mapping.
+class _Names:
+    """Restores the names of a model's nested classes, which pydantic's model_dump() drops."""
 
-    pydantic does not tell their aliases, which may be inherited. So keys are paired by their letters, then by order.
-    """
-    keys = [key for key in dumped if key not in names]
-    if not keys:
-        return {}
-    lost = [name for name in names if name not in dumped]
-    by_letters = {_letters(str(name)): name for name in lost}
-    found = {}
-    if len(by_letters) == len(lost):
-        for key in keys:
-            letters = _letters(str(key))
-            if letters in by_letters:
-                found[key] = by_letters.pop(letters)
-        keys, lost = [key for key in keys if key not in found], list(by_letters.values())
-    if len(keys) == len(lost):
-        return found | dict(zip(keys, lost))
-    if lost and (nested := [key for key in keys if isinstance(dumped[key], (dict, list, tuple))]):
-        raise Mismatch(f"cannot tell which field pydantic has dumped as {nested[0]!r}: hold it in a pydantic model")
-    return found
+    def __init__(self, model: Any) -> None:
+        self._model = model
+        self._unaliased: Any = None
+
+    def restore(self, value: Any, dumped: Any, hint: Any, path: _Path) -> Any:
+        if not isinstance(dumped, (dict, list, tuple)):
+            return dumped
+        if getattr(value, "__pydantic_root_model__", False):
+            root = self.restore(value.root, dumped, type(value).model_fields["root"].annotation, path)
+            return NamedFields(value, hint, root) if isinstance(root, dict) else root
+        if not isinstance(dumped, dict):
+            if not isinstance(value, (list, tuple)) or len(value) != len(dumped):
+                return dumped
+            items = _in_dumped_order(value, dumped)
+            return [self.restore(item, dumped[index], hint, (*path, index)) for index, item in enumerate(items)]
+        if isinstance(value, abc.Mapping):
+            pairs = zip(dumped, self._names_at(path, list(dumped), list(value)))
+            return {key: self.restore(value.get(name), dumped[key], hint, (*path, name)) for key, name in pairs}
+        return NamedFields(value, hint, self._restore_fields(value, dumped, path)) if is_model(type(value)) else dumped
+
+    def _restore_fields(self, model: Any, dumped: dict[str, Any], path: _Path) -> dict[str, Any]:
+        sources, fields, origins = _dumped_fields(model.__class__), {}, list(dumped)
+        if not is_pydantic(model):
+            origins = self._names_at(path, origins, list(model.__dataclass_fields__))
+        for key, origin in zip(dumped, origins):
+            name, hint = sources.get(origin, (origin, None))
+            fields[key] = self.restore(getattr(model, name, None), dumped[key], hint, (*path, name))
+        return fields
+
+    def _names_at(self, path: _Path, keys: list[Any], own_names: list[Any]) -> list[Any]:
+        """Returns the name for each key in the dump of a dataclass or a TypedDict.
+
+        pydantic does not tell their aliases, which may be inherited. But a dump without aliases has the same order.
+        """
+        if keys == own_names:
+            return keys
+        if self._unaliased is None:
+            self._unaliased = self._model.model_dump(by_alias=False)
+        with contextlib.suppress(LookupError, TypeError):  # a custom serializer may return another shape
+            names = list(functools.reduce(operator.getitem, path, self._unaliased))
+            if len(names) == len(keys):
+                return names
+        return keys
 
 
-def _with_names(value: Any, dumped: Any, hint: Any) -> Any:
-    """Restores the names of the nested classes, which pydantic's model_dump() drops."""
-    if getattr(value, "__pydantic_root_model__", False):
-        root = _with_names(value.root, dumped, type(value).model_fields["root"].annotation)
-        return NamedFields(value, hint, root) if isinstance(root, dict) else root
-    if isinstance(value, (list, tuple)) and isinstance(dumped, (list, tuple)) and len(value) == len(dumped):
-        return [_with_names(item, dumped_item, hint) for item, dumped_item in zip(value, dumped)]
-    if isinstance(dumped, dict) and isinstance(value, abc.Mapping):
-        names = _unaliased(dumped, value)
-        return {key: _with_names(value.get(names.get(key, key)), item, hint) for key, item in dumped.items()}
-    if not isinstance(dumped, dict) or not is_model(type(value)):
-        return dumped
-    sources, fields = _dumped_fields(value.__class__), {}
-    names = {} if is_pydantic(value) else _unaliased(dumped, [field.name for field in dataclasses.fields(value)])
-    for key, item in dumped.items():
-        origin: Any = names.get(key, key)
-        name, annotation = sources.get(origin, (origin, None))
-        fields[key] = _with_names(getattr(value, name, None), item, annotation)
-    return NamedFields(value, hint, fields)
+def _in_dumped_order(items: abc.Sequence[Any], dumped: abc.Sequence[Any]) -> abc.Sequence[Any]:
+    """Reorders a list of models if a custom serializer has sorted it."""
+    if len(items) < 2 or not any(map(is_model, set(map(type, items)))):
+        return items
+    own = [fields_of(item) if is_pydantic(item) else getattr(item, "__dict__", item) for item in items]
+    with contextlib.suppress(ValueError):  # NumPy's == gives no bool
+        if own == list(dumped):
+            return items
+    before, after = list(map(repr, own)), list(map(repr, dumped))
+    if before == after or sorted(before) != sorted(after):
+        return items
+    by_dump = dict(zip(before, items))
+    if any(by_dump[text] is not item and by_dump[text] != item for text, item in zip(before, items)):
+        raise Mismatch("a serializer has reordered values that differ only in their class: sort the list itself")
+    return [by_dump[text] for text in after]
 
 
 @functools.lru_cache(1024)
 def _dumped_fields(kind: Any) -> dict[str, tuple[str, Any]]:
     """Returns the attribute and the annotation for each key in a model's dump."""
     if is_pydantic(kind):
-        return {f.serialization_alias or name: (name, f.annotation) for name, f in kind.model_fields.items()}
+        getters = kind.__pydantic_decorators__.computed_fields  # early versions lack model_computed_fields on a class
+        computed = {f.info.alias or name: (name, f.info.return_type) for name, f in getters.items()}
+        return {f.serialization_alias or name: (name, f.annotation) for name, f in kind.model_fields.items()} | computed
     with contextlib.suppress(Exception):  # writing does not need annotations that can be resolved
         return {name: (name, hint) for name, hint, _ in _fields(kind)}
     return {}

@@ -448,13 +448,48 @@ def test_avro_writes_a_unions_class_under_an_alias(registry, carry, style):
     assert carry(writer, event, AvroDeserializer(registry)) == {"body": {"lastChange": {"id": 1, "why": 0}}}
 
 
-def test_avro_refuses_to_write_a_class_whose_field_it_cannot_find(registry, context):
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_avro_writes_a_unions_class_among_swapped_excluded_and_computed_fields(registry, carry, style):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    hidden, change = Annotated[int, pydantic.Field(exclude=True)], pydantic.Field(alias="lastChange")
-    Body = model("dataclass", "Body", secret=hidden, change=Annotated[Paid | Lost, change])
-    event = pydantic.create_model("Event", body=Body)(body={"secret": 1, "lastChange": Lost(id=1)})
-    with pytest.raises(errors.SerializationError, match="dumped as 'lastChange'"):
-        AvroSerializer(registry, EVENT).serialize(event, context)
+
+    class Body(pydantic.BaseModel if style == "pydantic" else object):
+        secret: Annotated[Paid | Lost, pydantic.Field(exclude=True)]
+        a: Annotated[Paid | Lost, pydantic.Field(serialization_alias="b")]
+        b: Annotated[Paid | Lost, pydantic.Field(serialization_alias="a")]
+
+        @pydantic.computed_field(alias="c")
+        def latest(self) -> Paid | Lost:
+            return Lost(id=3)
+
+    Event = pydantic.create_model("Event", body=Body if style == "pydantic" else dataclasses.dataclass(Body))
+    names = ["Paid", "Lost"]
+    schema = record("Event", body=record("Body", a=[record(name, id="int") for name in names], b=names, c=names))
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    event = Event(body={"secret": Paid(id=0), "a": Paid(id=1), "b": Lost(id=2)})
+    body = carry(AvroSerializer(registry, schema), event, reader)["body"]
+    assert body == {"b": Paid(id=1), "a": Lost(id=2), "c": Lost(id=3)}
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_avro_keeps_the_classes_of_a_list_that_a_serializer_sorts(registry, carry, context, style):
+    Paid, Lost = (model(style, name, id=int) for name in ("Paid", "Lost"))
+    by_id = pydantic.PlainSerializer(lambda events: sorted(events, key=lambda event: event.id))
+    Log = pydantic.create_model("Log", events=Annotated[list[Paid | Lost], by_id])
+    events = array([record(name, id="int") for name in ("Paid", "Lost")])
+    writer, reader = AvroSerializer(registry, record("Log", events=events)), AvroDeserializer(registry, into=Log)
+    assert carry(writer, Log(events=[Paid(id=2), Lost(id=1)]), reader).events == [Lost(id=1), Paid(id=2)]
+    with pytest.raises(errors.SerializationError, match="sort the list itself"):
+        writer.serialize(Log(events=[Paid(id=2), Lost(id=2), Lost(id=1)]), context)
+
+
+def test_avro_does_not_guess_the_classes_under_keys_that_a_serializer_has_made(registry, context):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    renamed = pydantic.PlainSerializer(lambda events: {f"k{key}": events[key] for key in sorted(events)})
+    Log = pydantic.create_model("Log", events=Annotated[dict[int, Paid | Lost], renamed])
+    events = {"type": "map", "values": [record(name, id="int") for name in ("Paid", "Lost")]}
+    writer = AvroSerializer(registry, record("Log", events=events))
+    with pytest.raises(errors.SerializationError, match="fits Paid and Lost"):
+        writer.serialize(Log(events={2: Paid(id=2), 1: Lost(id=1)}), context)
 
 
 def test_avro_refuses_a_unions_dataclass_that_inherits_aliases(registry):
