@@ -17,17 +17,8 @@ from typing import Any
 from ._avro_logical import from_logical, logical_class
 from ._avro_schema import PACKED, RANGES, RECORDS, AvroSchema, Node, block, label_of, short_name, with_length
 from ._base import Write, needs_extra, write_long
-from ._models import (
-    Convert,
-    Mismatch,
-    NamedFields,
-    WrongClass,
-    expected,
-    fields_of,
-    in_field,
-    is_model,
-    named_fields_of,
-)
+from ._class_names import NamedFields, named_fields_of
+from ._models import Convert, Mismatch, WrongClass, expected, fields_of, in_field, is_model
 
 with needs_extra("avro"):
     from fastavro import schemaless_writer

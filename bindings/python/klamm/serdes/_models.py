@@ -7,7 +7,6 @@ import enum
 import functools
 import itertools
 import math
-import operator
 import typing
 import uuid
 from collections import abc
@@ -17,8 +16,6 @@ from typing import Any, TypeAlias
 Convert: TypeAlias = abc.Callable[[Any], Any]
 Choices: TypeAlias = tuple[Any, ...]
 """The types that the application's class allows for a value. It is empty if the class does not say."""
-_Path: TypeAlias = tuple[Any, ...]
-"""The names, keys and indexes that lead to a value in a dump without aliases."""
 
 
 def real_class(kind: Any) -> Any:
@@ -65,15 +62,15 @@ def is_model(kind: object) -> bool:
 
 
 def is_union(hint: object) -> bool:
-    return typing.get_origin(_unwrapped(hint)) in (typing.Union, UnionType)
+    return typing.get_origin(unwrapped(hint)) in (typing.Union, UnionType)
 
 
-def _unwrapped(hint: Any) -> Any:
+def unwrapped(hint: Any) -> Any:
     """Removes Annotated, Final, NewType and the `type` statement."""
     if typing.get_origin(hint) in (typing.Annotated, typing.Final):
-        return _unwrapped(typing.get_args(hint)[0])
+        return unwrapped(typing.get_args(hint)[0])
     inner = getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None)
-    return _unwrapped(inner) if inner else real_class(hint)
+    return unwrapped(inner) if inner else real_class(hint)
 
 
 def has_aliases(kind: Any) -> bool:
@@ -119,111 +116,6 @@ def unique_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
 
 class MapEntries(dict[str, Any]):
     """An Avro map, which a union must not take for a model's fields."""
-
-
-class NamedFields(dict[str, Any]):
-    """The dumped fields of a nested model, with the model and the annotation of the field that holds it."""
-
-    def __init__(self, model: Any, hint: Any, fields: dict[str, Any]) -> None:
-        super().__init__(fields)
-        self.name = type(model).__name__
-        self._model, self._hint = model, hint
-
-    def check_omitted(self, names: set[str]) -> None:
-        """Refuses to omit a subclass's fields. Restoring them could reveal what a custom serializer has hidden."""
-        kind, declared = type(self._model), _types_in(self._hint)
-        if kind in declared or not any(base in declared for base in filter(is_model, kind.__mro__)):
-            return
-        if dropped := names & fields_of(self._model).keys():
-            advice = f"name {self.name} in the annotation, or use SerializeAsAny"
-            raise Mismatch(f"pydantic has dropped {self.name}.{min(dropped)}: {advice}")
-
-
-def _types_in(hint: Any, outer: Choices = ()) -> list[Any]:
-    hint = _unwrapped(hint)
-    arguments = () if hint in outer else typing.get_args(hint)  # an alias may be recursive
-    return [hint, *(found for argument in arguments for found in _types_in(argument, (*outer, hint)))]
-
-
-def named_fields_of(value: Any) -> Any:
-    return _Names(value).restore(value, fields_of(value), None, ()) if is_pydantic(value) else fields_of(value)
-
-
-class _Names:
-    """Restores the names of a model's nested classes, which pydantic's model_dump() drops."""
-
-    def __init__(self, model: Any) -> None:
-        self._model = model
-        self._unaliased: Any = None
-
-    def restore(self, value: Any, dumped: Any, hint: Any, path: _Path) -> Any:
-        if not isinstance(dumped, (dict, list, tuple)):
-            return dumped
-        if getattr(value, "__pydantic_root_model__", False):
-            root = self.restore(value.root, dumped, type(value).model_fields["root"].annotation, path)
-            return NamedFields(value, hint, root) if isinstance(root, dict) else root
-        if not isinstance(dumped, dict):
-            if not isinstance(value, (list, tuple)) or len(value) != len(dumped):
-                return dumped
-            items = _in_dumped_order(value, dumped)
-            return [self.restore(item, dumped[index], hint, (*path, index)) for index, item in enumerate(items)]
-        if isinstance(value, abc.Mapping):
-            pairs = zip(dumped, self._names_at(path, list(dumped), list(value)))
-            return {key: self.restore(value.get(name), dumped[key], hint, (*path, name)) for key, name in pairs}
-        return NamedFields(value, hint, self._restore_fields(value, dumped, path)) if is_model(type(value)) else dumped
-
-    def _restore_fields(self, model: Any, dumped: dict[str, Any], path: _Path) -> dict[str, Any]:
-        sources, fields, origins = _dumped_fields(model.__class__), {}, list(dumped)
-        if not is_pydantic(model):
-            origins = self._names_at(path, origins, list(model.__dataclass_fields__))
-        for key, origin in zip(dumped, origins):
-            name, hint = sources.get(origin, (origin, None))
-            fields[key] = self.restore(getattr(model, name, None), dumped[key], hint, (*path, name))
-        return fields
-
-    def _names_at(self, path: _Path, keys: list[Any], own_names: list[Any]) -> list[Any]:
-        """Returns the name for each key in the dump of a dataclass or a TypedDict.
-
-        pydantic does not tell their aliases, which may be inherited. But a dump without aliases has the same order.
-        """
-        if keys == own_names:
-            return keys
-        if self._unaliased is None:
-            self._unaliased = self._model.model_dump(by_alias=False)
-        with contextlib.suppress(LookupError, TypeError):  # a custom serializer may return another shape
-            names = list(functools.reduce(operator.getitem, path, self._unaliased))
-            if len(names) == len(keys):
-                return names
-        return keys
-
-
-def _in_dumped_order(items: abc.Sequence[Any], dumped: abc.Sequence[Any]) -> abc.Sequence[Any]:
-    """Reorders a list of models if a custom serializer has sorted it."""
-    if len(items) < 2 or not any(map(is_model, set(map(type, items)))):
-        return items
-    own = [fields_of(item) if is_pydantic(item) else getattr(item, "__dict__", item) for item in items]
-    with contextlib.suppress(ValueError):  # NumPy's == gives no bool
-        if own == list(dumped):
-            return items
-    before, after = list(map(repr, own)), list(map(repr, dumped))
-    if before == after or sorted(before) != sorted(after):
-        return items
-    by_dump = dict(zip(before, items))
-    if any(by_dump[text] is not item and by_dump[text] != item for text, item in zip(before, items)):
-        raise Mismatch("a serializer has reordered values that differ only in their class: sort the list itself")
-    return [by_dump[text] for text in after]
-
-
-@functools.lru_cache(1024)
-def _dumped_fields(kind: Any) -> dict[str, tuple[str, Any]]:
-    """Returns the attribute and the annotation for each key in a model's dump."""
-    if is_pydantic(kind):
-        getters = kind.__pydantic_decorators__.computed_fields  # early versions lack model_computed_fields on a class
-        computed = {f.info.alias or name: (name, f.info.return_type) for name, f in getters.items()}
-        return {f.serialization_alias or name: (name, f.annotation) for name, f in kind.model_fields.items()} | computed
-    with contextlib.suppress(Exception):  # writing does not need annotations that can be resolved
-        return {name: (name, hint) for name, hint, _ in _fields(kind)}
-    return {}
 
 
 class LongNumber(float):
@@ -303,14 +195,14 @@ def _load_literal(choices: tuple[Any, ...], value: Any) -> Any:
 
 def _fits(kind: Any, value: dict[str, Any]) -> bool:
     """Says whether a dict has a model's required fields and literals. Trying to load it could take exponential time."""
-    required = [keys for keys, (_, _, is_required) in zip(field_keys(kind), _fields(kind)) if is_required]
+    required = [keys for keys, (_, _, is_required) in zip(field_keys(kind), arguments_of(kind)) if is_required]
     return fits_literals(kind, value) and not any(map(value.keys().isdisjoint, required))
 
 
 @functools.lru_cache(1024)
 def field_keys(kind: Any) -> list[set[str]]:
-    """Returns the keys under which each of _fields() may be found."""
-    keys = [{name} for name, _, _ in _fields(kind)]
+    """Returns the keys under which each of arguments_of() may be found."""
+    keys = [{name} for name, _, _ in arguments_of(kind)]
     for found, (name, field) in zip(keys, kind.model_fields.items() if is_pydantic(kind) else ()):
         aliases = getattr(field.validation_alias, "choices", [field.validation_alias or name])
         found.update(getattr(alias, "path", [alias])[0] for alias in aliases)
@@ -321,7 +213,9 @@ def field_keys(kind: Any) -> list[set[str]]:
 
 @functools.lru_cache(1024)
 def _literals(kind: Any) -> dict[str, tuple[Any, ...]]:
-    return {name: typing.get_args(hint) for name, hint, _ in _fields(kind) if typing.get_origin(hint) is typing.Literal}
+    return {
+        name: typing.get_args(hint) for name, hint, _ in arguments_of(kind) if typing.get_origin(hint) is typing.Literal
+    }
 
 
 def fits_literals(kind: Any, value: dict[str, Any]) -> bool:
@@ -338,7 +232,7 @@ def literals_differ(models: list[Any]) -> bool:
 
 
 @functools.lru_cache(1024)
-def _fields(kind: Any) -> list[tuple[str, Any, bool]]:
+def arguments_of(kind: Any) -> list[tuple[str, Any, bool]]:
     """Returns the name and annotation of each of a model's arguments, and whether it is required."""
     if is_pydantic(kind):
         kind.model_rebuild()
@@ -351,9 +245,9 @@ def _fields(kind: Any) -> list[tuple[str, Any, bool]]:
 def choices_of(*hints: Any) -> Choices:
     """Returns the types that the annotations allow, without unions."""
     found: list[Any] = []
-    for hint in map(_unwrapped, hints):
+    for hint in map(unwrapped, hints):
         if getattr(hint, "__pydantic_root_model__", False):
-            found += choices_of(_fields(hint)[0][1])
+            found += choices_of(arguments_of(hint)[0][1])
         elif isinstance(hint, typing.TypeVar) and (hint.__bound__ or hint.__constraints__):
             found += choices_of(*hint.__constraints__ or [hint.__bound__])
         else:
@@ -375,10 +269,10 @@ def item_choices(choices: Choices, of_map: bool) -> Choices:
 def field_choices(kind: Any) -> dict[str, Choices]:
     """Returns the types for a model's fields, under each name that it may accept."""
     found: dict[str, Choices] = {}
-    for name, field in kind.model_fields.items() if _fields(kind) and is_pydantic(kind) else ():
+    for name, field in kind.model_fields.items() if arguments_of(kind) and is_pydantic(kind) else ():
         aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
         found |= {alias: choices_of(field.annotation) for alias in (name, *aliases) if isinstance(alias, str)}
-    return found | {name: choices_of(hint) for name, hint, _ in _fields(kind)}
+    return found | {name: choices_of(hint) for name, hint, _ in arguments_of(kind)}
 
 
 def has_mapping(choices: Choices) -> bool:
@@ -386,17 +280,17 @@ def has_mapping(choices: Choices) -> bool:
     return any(isinstance(kind, type) and issubclass(kind, abc.Mapping) for kind in kinds)
 
 
-def _letters(title: str) -> str:
+def letters(title: str) -> str:
     """Java's generator gives the class OrderPaid the title "Order Paid"."""
     return "".join(filter(str.isalnum, title.rpartition(".")[2])).lower()
 
 
 def _has_title(kind: Any, title: str) -> bool:
-    return _letters(kind.__name__) == _letters(title) or getattr(kind, "model_config", {}).get("title") == title
+    return letters(kind.__name__) == letters(title) or getattr(kind, "model_config", {}).get("title") == title
 
 
 def _members(hint: Any) -> list[Any]:
-    hint = _unwrapped(hint)
+    hint = unwrapped(hint)
     return [found for part in typing.get_args(hint) for found in _members(part)] if is_union(hint) else [hint]
 
 
@@ -420,7 +314,7 @@ class Loader:
         self.load = self._compile(Any if into is None else into)
 
     def _compile(self, hint: Any) -> Convert:
-        hint = _unwrapped(hint)
+        hint = unwrapped(hint)
         kind, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
         if kind in (Any, object):
             return lambda value: value
@@ -430,7 +324,7 @@ class Loader:
         if kind is typing.Literal:
             return functools.partial(_load_literal, arguments)
         if is_union(hint):
-            return self._union([_unwrapped(argument) for argument in arguments])
+            return self._union([unwrapped(argument) for argument in arguments])
         if isinstance(kind, enum.EnumType):
             return functools.partial(_load_enum, kind)
         if is_pydantic(kind):
@@ -440,7 +334,7 @@ class Loader:
             return self._models.get(kind) or self._dataclass(kind)
         if kind in (dict, abc.Mapping):
             key, item = map(self._compile, arguments or (Any, Any))
-            key = _key_loader(_unwrapped(arguments[0]), key) if arguments else key
+            key = _key_loader(unwrapped(arguments[0]), key) if arguments else key
             return lambda value: unique_dict([(key(k), item(v)) for k, v in _checked(value, dict).items()])
         if kind in (list, set, frozenset, abc.Sequence) or (kind is tuple and arguments[1:] == (...,)):
             item, make = self._compile(arguments[0] if arguments else Any), list if kind is abc.Sequence else kind
@@ -462,7 +356,7 @@ class Loader:
 
         _refuse_aliases(kind)
         self._models[kind] = load  # a field may have this type
-        fields = [(name, self._compile(hint)) for name, hint, _ in _fields(kind)]
+        fields = [(name, self._compile(hint)) for name, hint, _ in arguments_of(kind)]
         return load
 
     def _union(self, hints: list[Any]) -> Convert:

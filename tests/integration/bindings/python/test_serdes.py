@@ -482,6 +482,21 @@ def test_avro_keeps_the_classes_of_a_list_that_a_serializer_sorts(registry, carr
         writer.serialize(Log(events=[Paid(id=2), Lost(id=2), Lost(id=1)]), context)
 
 
+@pytest.mark.parametrize("change", ["keys as text", "sorted keys"])
+def test_avro_keeps_the_classes_if_a_serializer_converts_or_sorts_the_keys(registry, carry, change):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    by_key = pydantic.WrapSerializer(lambda value, dump: {str(key): item for key, item in sorted(dump(value).items())})
+    Pair = model("dataclass", "Pair", a=Annotated[Paid | Lost, pydantic.Field(serialization_alias="c")], b=Paid | Lost)
+    hint, value, key = {
+        "keys as text": (dict[int, Paid | Lost], {2: Paid(id=2), 1: Lost(id=1)}, "1"),
+        "sorted keys": (Pair, Pair(Paid(id=2), Lost(id=1)), "b"),
+    }[change]
+    events = {"type": "map", "values": [record("Paid", id="int"), record("Lost", id="int", why=("int", 0))]}
+    log = pydantic.create_model("Log", events=Annotated[hint, by_key])(events=value)
+    written = carry(AvroSerializer(registry, record("Log", events=events)), log, AvroDeserializer(registry))
+    assert written["events"][key] == {"id": 1, "why": 0}
+
+
 def test_avro_does_not_guess_the_classes_under_keys_that_a_serializer_has_made(registry, context):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
     renamed = pydantic.PlainSerializer(lambda events: {f"k{key}": events[key] for key in sorted(events)})
