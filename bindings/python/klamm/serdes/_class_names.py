@@ -6,7 +6,17 @@ import typing
 from collections import abc
 from typing import Any, TypeAlias
 
-from ._models import Choices, Mismatch, arguments_of, fields_of, is_model, is_pydantic, letters, unwrapped
+from ._models import (
+    Choices,
+    Mismatch,
+    arguments_of,
+    fields_of,
+    is_model,
+    is_pydantic,
+    letters,
+    pydantic_fields,
+    unwrapped,
+)
 
 _Path: TypeAlias = tuple[Any, ...]
 """The names, keys and indexes that lead to a value in a dump without aliases."""
@@ -64,7 +74,10 @@ class _Names:
 
     def _restore_fields(self, model: Any, dumped: dict[str, Any], path: _Path) -> dict[str, Any]:
         sources, customized, fields = _dumped_fields(model.__class__), _customized_fields(model.__class__), {}
-        origins = dumped if is_pydantic(model) else self._names_at(path, dumped, list(model.__dataclass_fields__))
+        if is_pydantic(model):
+            origins = list(dumped) if dumped.keys() <= sources.keys() else _respelled(list(dumped), list(sources))
+        else:
+            origins = self._names_at(path, dumped, list(model.__dataclass_fields__))
         for key, origin in zip(dumped, origins):
             name, hint = sources.get(origin, (origin, None))
             value = getattr(model, name, None)
@@ -83,6 +96,7 @@ class _Names:
         """pydantic does not tell a dataclass's or a TypedDict's aliases. But a dump without them has the same order."""
         with contextlib.suppress(Exception):  # a custom serializer may need the aliases, or return another shape
             if self._unaliased is None:
+                self._unaliased = ()  # a dump that fails is not repeated
                 self._unaliased = self._model.model_dump(by_alias=False)
             plain = functools.reduce(operator.getitem, path, self._unaliased)
             moved = [(key, name) for key, name in zip(dumped, plain, strict=True) if key != name and key in plain]
@@ -125,7 +139,8 @@ def _customized_fields(kind: Any) -> set[str]:
     if not is_pydantic(kind):
         return set()
     names = {name for method in kind.__pydantic_decorators__.field_serializers.values() for name in method.info.fields}
-    return names | {name for name, f in kind.model_fields.items() if any(hasattr(m, "when_used") for m in f.metadata)}
+    fields = pydantic_fields(kind)
+    return names | {name for name, f in fields.items() if any(hasattr(m, "when_used") for m in f.metadata)}
 
 
 @functools.lru_cache(1024)
@@ -134,7 +149,8 @@ def _dumped_fields(kind: Any) -> dict[str, tuple[str, Any]]:
     if is_pydantic(kind):
         getters = kind.__pydantic_decorators__.computed_fields  # early versions lack model_computed_fields on a class
         computed = {f.info.alias or name: (name, f.info.return_type) for name, f in getters.items()}
-        return {f.serialization_alias or name: (name, f.annotation) for name, f in kind.model_fields.items()} | computed
+        fields = {f.serialization_alias or name: (name, f.annotation) for name, f in pydantic_fields(kind).items()}
+        return fields | computed
     with contextlib.suppress(Exception):  # writing does not need annotations that can be resolved
         return {name: (name, hint) for name, hint, _ in arguments_of(kind)}
     return {}

@@ -7,6 +7,7 @@ import enum
 import functools
 import itertools
 import math
+import sys
 import typing
 import uuid
 from collections import abc
@@ -73,9 +74,25 @@ def unwrapped(hint: Any) -> Any:
     return unwrapped(inner) if inner else real_class(hint)
 
 
+def pydantic_fields(kind: Any) -> dict[str, Any]:
+    """Completes a pydantic model or dataclass first, because a field with a forward reference lacks its settings."""
+    if is_pydantic(kind):
+        kind.model_rebuild(raise_errors=False)
+        return dict(kind.model_fields)
+    if vars(kind).get("__pydantic_complete__") is False:
+        sys.modules["pydantic.dataclasses"].rebuild_dataclass(kind, raise_errors=False)
+    return getattr(kind, "__pydantic_fields__", {})
+
+
+def generates_alias(generator: Any, name: str) -> bool:
+    return bool(generator) and (not callable(generator) or generator(name) != name)
+
+
 def has_aliases(kind: Any) -> bool:
-    """Says whether a pydantic dataclass renames a field."""
-    fields = getattr(kind, "__pydantic_fields__", {})
+    """Says whether a pydantic dataclass renames a field. Before pydantic 2.12, its fields lack generated aliases."""
+    fields, generator = pydantic_fields(kind), getattr(kind, "__pydantic_config__", {}).get("alias_generator")
+    if any(field.alias is None and generates_alias(generator, name) for name, field in fields.items()):
+        return True
     return any(
         alias not in (None, name) for name, f in fields.items() for alias in (f.validation_alias, f.serialization_alias)
     )
@@ -90,7 +107,7 @@ def _refuse_aliases(kind: Any) -> None:
 @functools.lru_cache(1024)
 def _field_names(kind: Any) -> tuple[str, ...]:
     _refuse_aliases(kind)
-    if any(field.exclude for field in getattr(kind, "__pydantic_fields__", {}).values()):
+    if any(field.exclude for field in pydantic_fields(kind).values()):
         raise TypeError(f"the pydantic dataclass {kind.__name__} excludes a field: use a pydantic model")
     return tuple(field.name for field in dataclasses.fields(kind))
 

@@ -9,7 +9,18 @@ import typing
 from collections import abc
 from typing import Any
 
-from ._models import Choices, choices_of, field_keys, has_aliases, has_mapping, is_model, is_pydantic, literals_differ
+from ._models import (
+    Choices,
+    choices_of,
+    field_keys,
+    generates_alias,
+    has_aliases,
+    has_mapping,
+    is_model,
+    is_pydantic,
+    literals_differ,
+    pydantic_fields,
+)
 
 
 def check_unions(hint: Any) -> None:
@@ -31,7 +42,7 @@ def _is_guessed(choices: Choices) -> bool:
 
 def _path_starts(kind: Any) -> set[str]:
     """Returns the keys from which a model's AliasPaths start."""
-    aliases = [field.validation_alias for field in kind.model_fields.values()]
+    aliases = [field.validation_alias for field in pydantic_fields(kind).values()]
     return {path.path[0] for alias in aliases for path in getattr(alias, "choices", [alias]) if hasattr(path, "path")}
 
 
@@ -49,7 +60,7 @@ def _is_renamed(kind: Any, generator: Any) -> bool:
         return has_aliases(kind)
     generator = getattr(kind, "__pydantic_config__", {"alias_generator": generator}).get("alias_generator")
     for name, hint in _annotations(kind, include_extras=True).items():
-        if generator and (not callable(generator) or generator(name) != name):
+        if generates_alias(generator, name):
             return True
         settings = (getattr(kind, name, None), *getattr(hint, "__metadata__", ()))
         if any(getattr(field, "validation_alias", None) not in (None, name) for field in settings):

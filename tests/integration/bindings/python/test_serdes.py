@@ -393,6 +393,21 @@ def test_a_pydantic_dataclass_whose_aliases_or_exclusions_would_be_ignored_is_re
         JsonDeserializer(registry, into=list[Row])
 
 
+def test_a_forward_reference_does_not_hide_an_alias_from_a_deserializer(registry, monkeypatch):
+    @pydantic.dataclasses.dataclass
+    class Row:
+        change: "Annotated[Change, pydantic.Field(alias='lastChange')]" = None  # noqa: F821
+
+    class Body(pydantic.BaseModel):
+        change: "Annotated[Change, pydantic.Field(validation_alias=pydantic.AliasPath('changes', 0))]"  # noqa: F821
+
+    monkeypatch.setitem(globals(), "Change", model("pydantic", "Paid", id=int) | model("pydantic", "Lost", id=int))
+    with pytest.raises(TypeError, match="Row has aliases"):
+        JsonDeserializer(registry, into=Row)
+    with pytest.raises(TypeError, match="below an AliasPath"):
+        AvroDeserializer(registry, into=model("pydantic", "Event", body=Body))
+
+
 def holder_of(hint, style):
     """Returns a pydantic model that reads body.lastChange, with the annotation `hint`."""
     T = TypeVar("T")
@@ -446,6 +461,46 @@ def test_avro_writes_a_unions_class_under_an_alias(registry, carry, style):
     writer = AvroSerializer(registry, record("Event", body=record("Body", lastChange=union)))
     event = holder_of(Paid | Lost, style)(body={"lastChange": Lost(id=1)})
     assert carry(writer, event, AvroDeserializer(registry)) == {"body": {"lastChange": {"id": 1, "why": 0}}}
+
+
+@pytest.mark.parametrize("source", ["forward reference", "serializer"])
+def test_avro_writes_a_unions_class_under_a_key_that_model_fields_lacks(registry, carry, monkeypatch, source):
+    class Late(pydantic.BaseModel):  # only its parent is ever rebuilt
+        change: "Annotated[Change, pydantic.Field(alias='lastChange')]"  # noqa: F821
+
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    monkeypatch.setitem(globals(), "Change", Paid | Lost)
+
+    class Respelled(pydantic.BaseModel):
+        last_change: Paid | Lost
+
+        @pydantic.model_serializer(mode="wrap")
+        def dump(self, handler):
+            return {to_camel(key): value for key, value in handler(self).items()}
+
+    Body, key = (Late, "lastChange") if source == "forward reference" else (Respelled, "last_change")
+    Event = model("pydantic", "Event", body=Body)
+    event = Event(body={key: Lost(id=1)})
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    assert carry(AvroSerializer(registry, EVENT), event, reader) == {"body": {"lastChange": Lost(id=1)}}
+
+
+def test_avro_does_not_repeat_a_failed_dump_for_each_item(registry, context):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+    Body, dumps = model("dataclass", "Body", last_change=Paid | Lost), []
+
+    class Log(pydantic.BaseModel):
+        model_config = CAMEL
+        all_events: list[Body]
+
+        @pydantic.model_serializer(mode="wrap")
+        def dump(self, handler):
+            dumps.append(handler(self))
+            return {"allEvents": dumps[-1]["allEvents"]}  # fails without the aliases
+
+    writer = AvroSerializer(registry, record("Log", allEvents=array(EVENT["fields"][0]["type"])))
+    writer.serialize(Log(allEvents=[Body(Lost(id=1))] * 10), context)
+    assert len(dumps) <= 2
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
