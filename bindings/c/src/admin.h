@@ -23,7 +23,7 @@
 
 /// Implements klamm_admin_t. Threading: any thread.
 struct klamm_admin : klamm::c::Handle<klamm::c::HandleKind::Admin> {
-  std::unique_ptr<klamm::detail::PendingCalls> calls = std::make_unique<klamm::detail::PendingCalls>();
+  std::unique_ptr<klamm::detail::PendingCalls> calls = klamm::detail::PendingCalls::make();
   std::unique_ptr<klamm::detail::AdminBackend> backend = {};  // last, because its callbacks end the calls
 };
 

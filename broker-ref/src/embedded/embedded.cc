@@ -420,7 +420,8 @@ Embedded Embedded::start(EmbeddedOptions options) try {
             : fmt::format("cannot start a cluster of {} nodes: nodes must be 1 to {}", options.nodes, kMaxNodes)));
   }
   makePathsAbsolute(options);
-  auto state = std::make_unique<State>();
+  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
+  std::unique_ptr<State> state(::new State());
   state->security = securityOf(options);
   state->options = std::move(options);
   if (state->options.log) {

@@ -141,7 +141,7 @@ std::unique_ptr<detail::AdminBackend> backendFor(const Config& config) {
 
 Admin::Admin(const Config& config) : Admin(backendFor(config)) {}
 Admin::Admin(std::unique_ptr<detail::AdminBackend> backend)
-    : calls_(std::make_unique<detail::PendingCalls>()), backend_(std::move(backend)) {}
+    : calls_(detail::PendingCalls::make()), backend_(std::move(backend)) {}
 Admin::~Admin() { close(); }
 Admin::Admin(Admin&&) noexcept = default;
 Admin& Admin::operator=(Admin&& other) noexcept {

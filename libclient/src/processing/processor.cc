@@ -384,7 +384,9 @@ std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config, Paral
   std::unique_ptr<ProducerBackend> producer;
   if (!error && settings->forwards()) error = makeProducerBackend(settings->producer, nullptr, producer);
   if (error) return nullptr;
-  return std::make_unique<processing::Processor>(std::move(*settings), std::move(consumer), std::move(producer));
+  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
+  return std::unique_ptr<ParallelBackend>(
+      ::new processing::Processor(std::move(*settings), std::move(consumer), std::move(producer)));
 }
 
 }  // namespace klamm::detail
