@@ -20,6 +20,7 @@ from ._models import (
 
 _Path: TypeAlias = tuple[Any, ...]
 """The names, keys and indexes that lead to a value in a dump without aliases."""
+_Sources: TypeAlias = dict[str, tuple[str, Any]]
 
 
 class NamedFields(dict[str, Any]):
@@ -61,7 +62,8 @@ class _Names:
         if not isinstance(dumped, (dict, list, tuple)):
             return dumped
         if getattr(value, "__pydantic_root_model__", False):
-            root = self.restore(value.root, dumped, type(value).model_fields["root"].annotation, path)
+            _, root_hint = _field_sources(value.__class__)["root"]
+            root = self.restore(value.root, dumped, root_hint, path)
             return NamedFields(value, hint, root) if isinstance(root, dict) else root
         if not isinstance(dumped, dict):
             if not isinstance(value, (list, tuple)) or len(value) != len(dumped):
@@ -73,12 +75,18 @@ class _Names:
         return NamedFields(value, hint, self._restore_fields(value, dumped, path)) if is_model(type(value)) else dumped
 
     def _restore_fields(self, model: Any, dumped: dict[str, Any], path: _Path) -> dict[str, Any]:
-        sources, customized, fields = _dumped_fields(model.__class__), _customized_fields(model.__class__), {}
+        kind = model.__class__
+        sources, customized, fields = _field_sources(kind), _customized_fields(kind), {}
         if is_pydantic(model):
-            origins = list(dumped) if dumped.keys() <= sources.keys() else _respelled(list(dumped), list(sources))
+            extras = _extras_of(model, dumped)
+            origins = _origins(dumped, _usual_sources(kind), extras, sources)
         else:
+            extras = {}
             origins = self._names_at(path, dumped, list(model.__dataclass_fields__))
         for key, origin in zip(dumped, origins):
+            if origin in extras:
+                fields[key] = self.restore(extras[origin], dumped[key], None, (*path, origin))
+                continue
             name, hint = sources.get(origin, (origin, None))
             value = getattr(model, name, None)
             if name in customized and isinstance(value, (list, tuple)):
@@ -103,6 +111,29 @@ class _Names:
             is_resorted = any(plain[key] == dumped[key] != plain[name] for key, name in moved)
             return list(dumped if is_resorted else plain)
         return list(dumped)
+
+
+def _extras_of(model: Any, dumped: dict[str, Any]) -> dict[str, Any]:
+    """Returns a pydantic model's extras, except those with a field's key. A computed field replaces such an extra."""
+    extras, sources = dict(model.model_extra or {}), _usual_sources(model.__class__)
+    for key in extras.keys() & sources.keys():
+        name, _ = sources[key]
+        if name in model.__class__.model_fields and isinstance(dumped.get(key), (dict, list, tuple)):
+            raise Mismatch(f"{key!r} is the key of both a field and an extra")
+        del extras[key]
+    return extras
+
+
+def _origins(dumped: dict[str, Any], *candidates: abc.Collection[str]) -> list[str]:
+    """Returns the original spelling of each key in a model's dump. The likeliest candidates come first."""
+    origins = list(dumped)
+    known: set[str] = set()
+    for keys in candidates:
+        known.update(keys)
+        if known.issuperset(origins):
+            break
+        origins = _respelled(origins, list(known))
+    return origins
 
 
 def _respelled(keys: list[Any], names: list[Any]) -> list[Any]:
@@ -144,13 +175,23 @@ def _customized_fields(kind: Any) -> set[str]:
 
 
 @functools.lru_cache(1024)
-def _dumped_fields(kind: Any) -> dict[str, tuple[str, Any]]:
-    """Returns the attribute and the annotation for each key in a model's dump."""
-    if is_pydantic(kind):
-        getters = kind.__pydantic_decorators__.computed_fields  # early versions lack model_computed_fields on a class
-        computed = {f.info.alias or name: (name, f.info.return_type) for name, f in getters.items()}
-        fields = {f.serialization_alias or name: (name, f.annotation) for name, f in pydantic_fields(kind).items()}
-        return fields | computed
-    with contextlib.suppress(Exception):  # writing does not need annotations that can be resolved
-        return {name: (name, hint) for name, hint, _ in arguments_of(kind)}
-    return {}
+def _field_sources(kind: Any) -> _Sources:
+    """Returns the attribute and the annotation for each key that a model's dump may have."""
+    if not is_pydantic(kind):
+        with contextlib.suppress(Exception):  # writing does not need annotations that can be resolved
+            return {name: (name, hint) for name, hint, _ in arguments_of(kind)}
+        return {}
+    if kind.model_rebuild(raise_errors=False) is False:  # its fields lack their aliases and types
+        raise TypeError(f"the model {kind.__name__} is not fully defined: call its model_rebuild()")
+    bases = [base for base in reversed(kind.__mro__) if is_pydantic(base) and getattr(base, "model_fields", None)]
+    fields = [field for base in bases for field in pydantic_fields(base).items()]  # a model may be dumped as its base
+    return {f.serialization_alias or name: (name, f.annotation) for name, f in fields} | _usual_sources(kind)
+
+
+@functools.lru_cache(1024)
+def _usual_sources(kind: Any) -> _Sources:
+    """Returns the attribute and the annotation for each key that a pydantic model dumps by itself."""
+    getters = kind.__pydantic_decorators__.computed_fields  # early versions lack model_computed_fields on a class
+    computed = {f.info.alias or name: (name, f.info.return_type) for name, f in getters.items()}
+    fields = kind.model_fields.items()
+    return {f.serialization_alias or name: (name, f.annotation) for name, f in fields if not f.exclude} | computed

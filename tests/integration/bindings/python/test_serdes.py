@@ -485,6 +485,91 @@ def test_avro_writes_a_unions_class_under_a_key_that_model_fields_lacks(registry
     assert carry(AvroSerializer(registry, EVENT), event, reader) == {"body": {"lastChange": Lost(id=1)}}
 
 
+def test_avro_refuses_a_nested_model_until_it_is_fully_defined(registry, carry):
+    class Body(pydantic.BaseModel):
+        zz: "Annotated[Paid | Lost, pydantic.Field(alias='lastChange')]"
+
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+
+    class Event(pydantic.BaseModel):
+        body: Body
+
+    writer, event = AvroSerializer(registry, EVENT), Event(body={"lastChange": Lost(id=1)})
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    with pytest.raises(errors.SerializationError, match="Body is not fully defined"):
+        carry(writer, event, reader)
+    Body.model_rebuild()
+    assert carry(writer, event, reader) == {"body": {"lastChange": Lost(id=1)}}
+
+
+@pytest.mark.parametrize("key", ["lastChange", "last_change", "copy"])
+def test_avro_does_not_take_an_extra_for_an_attribute(registry, carry, key):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+
+    class Body(pydantic.BaseModel, extra="allow"):
+        last_change: Paid | Lost = pydantic.Field(Paid(id=1), validation_alias="previous", exclude=True)
+
+    union = [record(name, id="int") for name in ("Paid", "Lost")]
+    writer = AvroSerializer(registry, record("Event", body=record("Body", **{key: union})))
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    event = model("pydantic", "Event", body=Body)(body={key: Lost(id=1)})
+    assert carry(writer, event, reader) == {"body": {key: Lost(id=1)}}
+
+
+def test_avro_does_not_guess_between_a_field_and_an_extra_with_its_key(registry, carry):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+
+    class Computed(pydantic.BaseModel, extra="allow"):
+        @pydantic.computed_field(alias="lastChange")
+        def latest(self) -> Paid | Lost:
+            return Lost(id=1)
+
+    class Plain(pydantic.BaseModel, extra="allow"):
+        change: Paid | Lost = pydantic.Field(Lost(id=1), serialization_alias="lastChange")
+
+    computed, plain = (model("pydantic", "Event", body=Body) for Body in (Computed, Plain))
+    writer, body = AvroSerializer(registry, EVENT), {"lastChange": Paid(id=1)}
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    assert carry(writer, computed(body=body), reader) == {"body": {"lastChange": Lost(id=1)}}
+    with pytest.raises(errors.SerializationError, match="both a field and an extra"):
+        carry(writer, plain(body=body), reader)
+
+
+def test_avro_refuses_to_drop_a_subclasses_field_below_a_root_model_with_a_forward_reference(
+    registry, context, monkeypatch
+):
+    class Pets(pydantic.RootModel):
+        root: "list[Pet]"  # noqa: F821
+
+    monkeypatch.setitem(globals(), "Pet", model("pydantic", "Pet", id=int))
+    Dog = pydantic.create_model("Dog", __base__=globals()["Pet"], bark=int)
+    union = [record("Pet", id="int"), record("Dog", id="int", bark=("int", 0))]
+    home = model("pydantic", "Home", pets=Pets)(pets=[Dog(id=1, bark=5)])
+    with pytest.raises(errors.SerializationError, match="pydantic has dropped Dog.bark"):
+        AvroSerializer(registry, record("Home", pets=array(union))).serialize(home, context)
+
+
+@pytest.mark.parametrize("style", ["similar extras", "subclass"])
+def test_avro_finds_a_unions_field_whose_key_has_changed(registry, carry, style):
+    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
+
+    class Respelled(pydantic.BaseModel, extra="allow"):
+        last_change: Paid | Lost
+
+        @pydantic.model_serializer(mode="wrap")
+        def dump(self, handler):
+            return {"lastChange": handler(self)["last_change"]}
+
+    Base = pydantic.create_model("Base", change=(Paid | Lost, pydantic.Field(alias="lastChange")))
+    Body, body = {
+        "similar extras": (Respelled, {"last_change": Lost(id=1), "trace.id": 1, "span.id": 2}),
+        "subclass": (Base, pydantic.create_model("Sub", __base__=Base, change=Paid | Lost)(change=Lost(id=1))),
+    }[style]
+    event = model("pydantic", "Event", body=Body)(body=body)
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    assert carry(AvroSerializer(registry, EVENT), event, reader) == {"body": {"lastChange": Lost(id=1)}}
+
+
 def test_avro_does_not_repeat_a_failed_dump_for_each_item(registry, context):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
     Body, dumps = model("dataclass", "Body", last_change=Paid | Lost), []
