@@ -78,8 +78,8 @@ class _Names:
         kind = model.__class__
         sources, customized, fields = _field_sources(kind), _customized_fields(kind), {}
         if is_pydantic(model):
-            extras = _extras_of(model, dumped)
-            origins = _origins(dumped, _usual_sources(kind), extras, sources)
+            origins = _origins(dumped, _usual_sources(kind), model.model_extra or {}, sources)
+            extras = _extras_of(model, dumped, origins)
         else:
             extras = {}
             origins = self._names_at(path, dumped, list(model.__dataclass_fields__))
@@ -113,14 +113,15 @@ class _Names:
         return list(dumped)
 
 
-def _extras_of(model: Any, dumped: dict[str, Any]) -> dict[str, Any]:
+def _extras_of(model: Any, dumped: dict[str, Any], origins: list[str]) -> dict[str, Any]:
     """Returns a pydantic model's extras, except those with a field's key. A computed field replaces such an extra."""
     extras, sources = dict(model.model_extra or {}), _usual_sources(model.__class__)
-    for key in extras.keys() & sources.keys():
-        name, _ = sources[key]
-        if name in model.__class__.model_fields and isinstance(dumped.get(key), (dict, list, tuple)):
-            raise Mismatch(f"{key!r} is the key of both a field and an extra")
-        del extras[key]
+    for key, origin in zip(dumped, origins):
+        if key in extras and origin in sources:
+            name, _ = sources[origin]
+            if name in model.__class__.model_fields and isinstance(dumped[key], (dict, list, tuple)):
+                raise Mismatch(f"{key!r} may be either a field or an extra: remove or rename the extra")
+            del extras[key]
     return extras
 
 

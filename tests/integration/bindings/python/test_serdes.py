@@ -527,12 +527,20 @@ def test_avro_does_not_guess_between_a_field_and_an_extra_with_its_key(registry,
     class Plain(pydantic.BaseModel, extra="allow"):
         change: Paid | Lost = pydantic.Field(Lost(id=1), serialization_alias="lastChange")
 
-    computed, plain = (model("pydantic", "Event", body=Body) for Body in (Computed, Plain))
+    class Omitting(pydantic.BaseModel, extra="allow"):
+        last_change: Paid | Lost | None = None
+
+        @pydantic.model_serializer(mode="wrap")
+        def dump(self, handler):
+            return {key: value for key, value in handler(self).items() if value is not None}
+
+    computed, plain, omitting = (model("pydantic", "Event", body=Body) for Body in (Computed, Plain, Omitting))
     writer, body = AvroSerializer(registry, EVENT), {"lastChange": Paid(id=1)}
     reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
     assert carry(writer, computed(body=body), reader) == {"body": {"lastChange": Lost(id=1)}}
-    with pytest.raises(errors.SerializationError, match="both a field and an extra"):
-        carry(writer, plain(body=body), reader)
+    for Event in (plain, omitting):
+        with pytest.raises(errors.SerializationError, match="either a field or an extra"):
+            carry(writer, Event(body=body), reader)
 
 
 def test_avro_refuses_to_drop_a_subclasses_field_below_a_root_model_with_a_forward_reference(
