@@ -194,6 +194,9 @@ endif()
 
 klamm_test(unit.codegen TIER quick SINGLE_THREADED COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/unit/test_codegen.py)
 
+# The consumer's tests again, with an I/O thread that is slower than the application; see ConsumerFixture.
+klamm_test(unit.consumer.delayed TIER quick SINGLE_THREADED TARGETS unit_consumer ENVIRONMENT KLAMM_TEST_DELAYS_TASKS=1 COMMAND unit_consumer)
+
 # klamm_portable(NAME PROGRAM FILTER options...): the suite NAME.portable, which runs these cases with the platform layer's portable forms.
 function(klamm_portable name program filter)
   klamm_test(${name}.portable SANITIZED TIMEOUT 600 TARGETS ${program} ENVIRONMENT KLAMM_PORTABLE=1 ${ARGN}

@@ -208,7 +208,8 @@ class Consumer {
   /// Makes the next poll() start a rebalance. With group.protocol=consumer, it only logs a warning, as in Java.
   void enforceRebalance(std::string reason = {});
 
-  /// Interrupts the current blocking call, or the next one, with WakeupException.
+  /// Interrupts the current blocking call, or the next one, with WakeupException. An interrupted commitSync() still
+  /// makes one attempt, and close() waits for it.
   void wakeup() noexcept;
 
   /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`,

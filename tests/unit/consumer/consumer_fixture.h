@@ -3,11 +3,13 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -321,7 +323,13 @@ struct FakeBroker {
   bool expired_ = false;
 };
 
-/// One consumer with all its dependencies. Threading: the test's thread.
+/// One consumer with all its dependencies.
+///
+/// A task for the I/O thread runs as soon as it is posted, which no real thread can promise. With `delaysTasks`, it
+/// runs only when the call that posted it waits or has returned. The suite unit.consumer.delayed runs all tests that
+/// way.
+///
+/// Threading: the test's thread.
 struct ConsumerFixture {
   explicit ConsumerFixture(ConsumerSettings base = {}, bool group = true) {
     settings = std::move(base);
@@ -329,11 +337,11 @@ struct ConsumerFixture {
     settings.group.groupId = "g";
     if (settings.assignors.empty()) settings.assignors = {std::make_shared<RangeAssignor>()};
     if (!group) settings.autoCommit = false;
-    auto owned = std::make_unique<ConsumerShared>(settings.reset, clock);
+    auto owned = std::make_unique<ConsumerShared>(settings.reset, waitClock);
     auto thread = std::make_unique<Thread>(*this, *owned);
     driver_ = &thread->driver();
     shared = owned.get();
-    backend = std::make_unique<NetworkConsumer>(settings, std::move(owned), std::move(thread));
+    backend.reset(::new NetworkConsumer(settings, std::move(owned), std::move(thread)));
   }
   ~ConsumerFixture() {
     if (!backend) return;  // a test has moved the backend into a Consumer
@@ -343,7 +351,7 @@ struct ConsumerFixture {
     backend.reset();
   }
 
-  /// Runs tasks at once, and lets the broker answer. Threading: the test's thread.
+  /// Runs tasks, and lets the broker answer. Threading: the test's thread.
   struct Thread final : DriverThread {
     Thread(ConsumerFixture& fixture, ConsumerShared& shared)
         : fixture(fixture),
@@ -361,7 +369,7 @@ struct ConsumerFixture {
     const Log& log() const override { return fixture.log; }
     bool post(net::Task task) override {
       if (stopped) return false;
-      if (fixture.isBusy) {
+      if (fixture.isBusy || fixture.delaysTasks) {
         fixture.waiting.push_back(std::move(task));
         return true;
       }
@@ -369,12 +377,55 @@ struct ConsumerFixture {
       fixture.broker.respondToPending(fixture.network);
       return true;
     }
-    void stop() override { stopped = true; }
+    void stop() override {
+      fixture.runDelayedTasks();
+      stopped = true;
+    }
     ConsumerFixture& fixture;
     ConsumerDriver driver_;
     bool stopped = false;
   };
 
+  /// The consumer reads this clock only when it is about to sleep, so the delayed tasks run then.
+  struct WaitClock final : Clock {
+    explicit WaitClock(ConsumerFixture& owner) : fixture(owner) {}
+    TimePoint now() const noexcept override {
+      fixture.runDelayedTasks();
+      return fixture.clock.now();
+    }
+    std::int64_t wallMillis() const noexcept override { return fixture.clock.wallMillis(); }
+    ConsumerFixture& fixture;
+  };
+
+  /// Runs the delayed tasks after each `backend->call()`, except for those of a listener or another thread.
+  struct Backend : std::unique_ptr<NetworkConsumer> {
+    struct Call {
+      ~Call() {
+        if (isOwn && --backend.depth == 0) backend.fixture.runDelayedTasks();
+      }
+      NetworkConsumer* operator->() const { return backend.get(); }
+      Backend& backend;
+      bool isOwn;
+    };
+    explicit Backend(ConsumerFixture& owner) : fixture(owner) {}
+    Call operator->() {
+      const bool isOwn = std::this_thread::get_id() == thread;
+      if (isOwn) ++depth;
+      return {*this, isOwn};
+    }
+    ConsumerFixture& fixture;
+    const std::thread::id thread = std::this_thread::get_id();
+    int depth = 0;
+  };
+
+  void runDelayedTasks() {
+    if (isBusy) return;
+    for (net::Task& task : std::exchange(waiting, {})) {
+      ++delayedTasksRun;
+      task();
+      broker.respondToPending(network);
+    }
+  }
   /// Runs the tasks that were posted while the I/O thread was busy.
   void runPostedTasks() {
     isBusy = false;
@@ -387,14 +438,33 @@ struct ConsumerFixture {
     run();
   }
   void run() {
+    runDelayedTasks();
     driver().run();
     broker.respondToPending(network);
   }
   ConsumerDriver& driver() { return *driver_; }
   /// Simulates the expiry of fetch.max.wait.ms.
-  void expireFetches() { broker.expireFetches(network); }
-  /// Polls once without waiting and returns the records' offsets.
+  void expireFetches() {
+    runDelayedTasks();
+    broker.expireFetches(network);
+  }
+  /// Like pollOnce(), but repeats an empty poll whose tasks were delayed, so that it gets as far as without the delay.
   std::vector<std::int64_t> poll(Error* error = nullptr) {
+    for (;;) {
+      const int before = delayedTasksRun;
+      std::vector<std::int64_t> offsets = pollOnce(error);
+      if (!offsets.empty() || (error != nullptr && *error) || delayedTasksRun == before || !isPollable())
+        return offsets;
+    }
+  }
+  bool isPollable() {
+    TopicPartitions assigned;
+    if (backend->assignment(assigned)) return false;
+    const MutexLock lock(shared->mutex);
+    return shared->subscriptions.type() != SubscriptionType::None;
+  }
+  /// Polls without waiting, and returns the records' offsets.
+  std::vector<std::int64_t> pollOnce(Error* error = nullptr) {
     detail::FetchedRecords out;
     const Error result = backend->poll(Millis(0), out);
     if (error != nullptr)
@@ -424,6 +494,7 @@ struct ConsumerFixture {
   }
 
   test::ManualClock clock;
+  WaitClock waitClock{*this};
   std::unique_ptr<Random> random = seededRandom(3);
   test::MockNetworkClient network;
   FakeMetadata metadata;
@@ -433,12 +504,14 @@ struct ConsumerFixture {
   std::string warnings;  ///< those of the driver
   Log driverLog{[this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); }, LogLevel::Warn};
   bool isBusy = false;  ///< if true, the I/O thread's tasks wait until runPostedTasks()
+  bool delaysTasks = std::getenv("KLAMM_TEST_DELAYS_TASKS") != nullptr;
+  int delayedTasksRun = 0;
   std::vector<net::Task> waiting;
   TimePoint wakeAt = TimePoint::max();  ///< the driver's timer
   ConsumerSettings settings;
   ConsumerShared* shared = nullptr;
   ConsumerDriver* driver_ = nullptr;
-  std::unique_ptr<NetworkConsumer> backend;
+  Backend backend{*this};
 };
 
 /// Records its callbacks, such as "revoked t-0 t-1". Threading: the test's thread.

@@ -238,6 +238,16 @@ TEST(ConsumerMembership, GoesOnAfterItsListenerThrows) {
   EXPECT_EQ(member.listener->lines, (Lines{"revoked t-1", "assigned"}));
 }
 
+TEST(ConsumerMembership, AnInterruptedCommitIsNotSentForLostPartitions) {
+  ConsumerProtocolMember member;
+  member.join();
+  member.advance(6min);  // max.poll.interval.ms
+  member.delaysTasks = true;
+  member.backend->wakeup();
+  EXPECT_EQ(member.backend->commitSync(OffsetMap{{kT0, {.offset = 5}}}, 1h).code(), ErrorCode::Wakeup);
+  EXPECT_TRUE(member.broker.commits.empty());
+}
+
 TEST(ConsumerMembership, CommitWithOlderEpoch) {
   ConsumerProtocolMember member;
   member.join();

@@ -28,11 +28,7 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   fixture.broker.logs[partition].push_back(makeBatch({.count = 5000, .codec = codec}));
   fixture.broker.ends[partition] = 5000;
   EXPECT_FALSE(fixture.backend->assign({partition}));
-  for (int warm = 0; warm < 3; ++warm) {
-    detail::FetchedRecords out;
-    EXPECT_FALSE(fixture.backend->poll(Millis(0), out));
-    EXPECT_EQ(out.count, perPoll);
-  }
+  for (int warm = 0; warm < 3; ++warm) EXPECT_EQ(fixture.poll().size(), perPoll);
   const std::size_t before = allocationCount();
   std::size_t bytes = 0;
   {

@@ -33,6 +33,7 @@ struct Deserialization : ::testing::Test {
     fixture.broker.append(kT0, 4);
     fixture.broker.append({"t", 1}, 2);
     consumer.assign({kT0, {"t", 1}});
+    if (fixture.delaysTasks) static_cast<void>(poll());  // only starts the fetch
   }
   /// Returns the records of one poll.
   std::vector<std::string> poll() {

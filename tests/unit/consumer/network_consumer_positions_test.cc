@@ -185,7 +185,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
   fixture.recreate();
   fixture.broker.silent = false;
   fixture.expireFetches();
-  EXPECT_TRUE(fixture.poll().empty()) << "this poll takes the assignment and checks the topic";
+  EXPECT_TRUE(fixture.pollOnce().empty()) << "this poll takes the assignment and checks the topic";
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
 }
 
@@ -199,7 +199,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
   fixture.broker.committed[kT0] = {3, {}, ""};
   fixture.broker.silent = false;
   fixture.expireFetches();
-  EXPECT_TRUE(fixture.poll().empty()) << "this poll takes the assignment and checks the topic";
+  EXPECT_TRUE(fixture.pollOnce().empty()) << "this poll takes the assignment and checks the topic";
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
 }
 

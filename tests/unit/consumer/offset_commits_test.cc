@@ -43,6 +43,34 @@ TEST(CommitOrder, AbandonedCommitIsNotRetriedAfterNewerOne) {
   EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 300);
 }
 
+TEST(InterruptedCommit, MakesItsFirstAttemptEvenIfTheCoordinatorIsStillUnknown) {
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.coordinators.known_ = false;
+  fixture.backend->wakeup();
+  EXPECT_EQ(fixture.backend->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
+  std::exchange(fixture.coordinators.waiting_, {})(1);
+  fixture.run();
+  EXPECT_EQ(fixture.broker.committed[kT0].offset, 100);
+}
+
+TEST(InterruptedCommit, IsNotRetriedAndDoesNotWaitForACoordinatorThatCannotBeFound) {
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.broker.commitErrors = {ErrorCode::NotCoordinator};
+  fixture.delaysTasks = true;
+  for (const bool isKnown : {true, false}) {
+    fixture.coordinators.known_ = isKnown;
+    fixture.coordinators.isFailing_ = !isKnown;
+    fixture.backend->wakeup();
+    EXPECT_EQ(fixture.backend->commitSync(at(100), 1h).code(), ErrorCode::Wakeup);
+    fixture.advance(1s);
+    EXPECT_FALSE(fixture.backend->commitSync(OffsetMap(), 0ms)) << "close() would wait for the commit";
+  }
+  EXPECT_TRUE(fixture.broker.commitErrors.empty());
+  EXPECT_TRUE(fixture.broker.commits.empty());
+}
+
 TEST(CommitOrder, RetriedCommitBlocksLaterCommits) {
   ConsumerFixture fixture(byHand());
   fixture.broker.silent = true;

@@ -524,9 +524,8 @@ Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
       commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
-  const TimePoint end = link_.withGrace(deadline);
-  const Result<void> result = link_.await(*awaited, end);
-  if (end > deadline) *abandoned = true;  // as in Java, a commit with no time left is still sent once
+  const Result<void> result = link_.await(*awaited, link_.withGrace(deadline));
+  *abandoned = true;
   return result ? Error() : result.error();
 }
 

@@ -272,12 +272,16 @@ TimePoint OffsetCommits::run(TimePoint now) {
 }
 
 TimePoint OffsetCommits::failWithoutCoordinator(TimePoint now) {
-  const auto isSingleAttempt = [](const CommitPtr& commit) { return !commit->untilDeadline; };
+  const auto isSingleAttempt = [](const CommitPtr& commit) { return !commit->mayRetry(); };
   if (std::none_of(commits_.begin(), commits_.end(), isSingleAttempt)) return TimePoint::max();
   if (!coordinator_.isLookupFailing()) return now + GroupCoordinatorLink::kWatchInterval;
   std::vector<CommitPtr> failed;
-  std::copy_if(commits_.begin(), commits_.end(), std::back_inserter(failed), isSingleAttempt);
-  std::erase_if(commits_, isSingleAttempt);
+  for (const CommitPtr& commit : std::exchange(commits_, {})) {
+    if (isSingleAttempt(commit))
+      failed.push_back(commit);
+    else
+      commits_.push_back(commit);
+  }
   for (const CommitPtr& commit : failed)
     finish(*commit, Error(ErrorCode::RetriableCommitFailed, "the group's coordinator is not available"));
   return TimePoint::max();
@@ -357,9 +361,11 @@ void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
 }
 
 Error OffsetCommits::memberError(const Commit& commit) const {
-  if (*commit.abandoned) return Error(ErrorCode::Cancelled, "the caller stopped waiting");
-  // With epochs, the coordinator decides, as it does for Java.
-  if (commit.committer == Committer::Standalone || settings_.hasEpochs) return {};
+  if (commit.committer == Committer::Standalone) return {};
+  // With epochs, the coordinator decides, as it does for Java. But an abandoned commit may have waited for long, and a
+  // group that has become empty would let it overwrite a later owner's offsets.
+  const bool isLostAndAbandoned = *commit.abandoned && hooks_.member().generationId < 0;
+  if (settings_.hasEpochs && !isLostAndAbandoned) return {};
   if (Error fenced = hooks_.failure()) return fenced;
   if (!hooks_.rebalancing() && hooks_.member().generationId < 0)
     return Error(ErrorCode::CommitFailed, "the consumer is not a member of an active group");
@@ -369,6 +375,11 @@ Error OffsetCommits::memberError(const Commit& commit) const {
 
 void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& pending) {
   Commit& commit = *pending;
+  const bool isRetry = std::exchange(commit.wasAttempted, true);
+  if (isRetry && *commit.abandoned) {  // a newer commit may have been stored meanwhile
+    finish(commit, Error(ErrorCode::Cancelled, "the caller stopped waiting"));
+    return;
+  }
   if (const Error error = memberError(commit)) {
     finish(commit, error);
     return;
@@ -445,7 +456,7 @@ void OffsetCommits::onCommitRefused(const CommitPtr& pending, std::int32_t gener
     finish(commit, error);
     return;
   }
-  const bool mayRetry = commit.untilDeadline && !*commit.abandoned;
+  const bool mayRetry = commit.mayRetry();
   const bool concernsMember = reaction == Reaction::Rejoin || reaction == Reaction::LoseGeneration ||
                               reaction == Reaction::LoseMember || reaction == Reaction::Fence;
   if (error.code() == ErrorCode::StaleMemberEpoch && commit.committer != Committer::Standalone) {

@@ -75,14 +75,18 @@ class OffsetCommits {
     bool isIncomplete = false;  ///< release() has removed offsets, so the commit fails even if the rest is stored
     bool isUndecided = false;   ///< the request lacks offsets whose topic is being checked
     bool awaitsCheck = false;   ///< all other offsets are stored
+    bool wasAttempted = false;
     TimePoint deadline = {};
     TimePoint awaitsCheckUntil = {};
-    /// Set when the caller stops waiting. The commit is then neither sent nor retried.
+    /// Set when the caller stops waiting. As in Java, the commit still makes its first attempt, but no other. A stop
+    /// usually finds a wakeup pending, and would otherwise lose its last commit.
     std::shared_ptr<std::atomic<bool>> abandoned = std::make_shared<std::atomic<bool>>(false);
     /// If set, gets the offsets that the coordinator has stored, before `done` runs. A commit can fail in part.
     std::shared_ptr<OffsetMap> stored = {};
     std::function<void(const Error&)> done = {};
     Retry retry = {};
+
+    [[nodiscard]] bool mayRetry() const noexcept { return untilDeadline && !*abandoned; }
   };
   struct Lookup {
     TopicPartitions partitions = {};
