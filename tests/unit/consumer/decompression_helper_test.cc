@@ -114,11 +114,15 @@ TEST_F(DecompressingAhead, KeepsOneWindowAndNeverRestartsAnAbandonedOne) {
   runTasks();
   const auto other = backlog.fetch();
   EXPECT_EQ(take(*other, 1), 1U);
+  EXPECT_TRUE(tasks.empty());
+
+  paused->abandonWindow();
+  EXPECT_EQ(take(*other, 1), 1U);
   runTasks();
   backlog.damage(5, 10);
   EXPECT_EQ(take(*paused), 4U) << "its decompressed batches should have been freed";
   EXPECT_TRUE(tasks.empty());
-  EXPECT_EQ(take(*other), 9U);
+  EXPECT_EQ(take(*other), 8U);
 }
 
 TEST_F(DecompressingAhead, WakesNoThreadForFewBytesOrAFastCodec) {

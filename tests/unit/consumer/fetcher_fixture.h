@@ -85,17 +85,25 @@ class FetcherTest : public ::testing::Test {
     consumeOldestBuffered();
     ASSERT_EQ(plan().size(), 1U);
   }
+  std::vector<const FetchedPartition*> buffered() const {
+    std::vector<const FetchedPartition*> entries;
+    for (const FetchBuffer::Queue& queue : buffer_) {
+      for (const auto& entry : queue) entries.push_back(entry.get());
+    }
+    return entries;
+  }
   std::vector<std::int64_t> bufferedPositions() const {
     std::vector<std::int64_t> offsets;
-    for (const auto& fetched : buffer_) offsets.push_back(fetched->position());
+    for (const FetchedPartition* entry : buffered()) offsets.push_back(entry->position());
     return offsets;
   }
   /// Consumes the oldest part of the buffer, as the application would.
   void consumeOldestBuffered() {
-    PartitionState* owner = subscriptions_.partitions().edit(*buffer_.front()->source().partition);
-    owner->position.offset = buffer_.front()->nextFetch();
-    owner->bufferedBytes -= buffer_.front()->sizeInBytes();
-    buffer_.pop_front();
+    FetchBuffer::Queue taken;
+    buffer_.moveFront(buffer_.begin(), taken);
+    PartitionState* owner = subscriptions_.partitions().edit(*taken.front()->source().partition);
+    owner->position.offset = taken.front()->nextFetch();
+    owner->bufferedBytes -= taken.front()->sizeInBytes();
   }
 
   FetchSettings settings_;

@@ -136,7 +136,7 @@ TEST_F(FetcherTest, QueuesOffsetOutOfRangeAfterBufferedRecords) {
   (void)plan();
   respond(1, {data(0, {}, ErrorCode::OffsetOutOfRange)});
   ASSERT_EQ(buffer_.size(), 2U);
-  EXPECT_EQ(buffer_.back()->arrivalError().code(), ErrorCode::OffsetOutOfRange);
+  EXPECT_EQ(buffered().back()->arrivalError().code(), ErrorCode::OffsetOutOfRange);
   now_ += 1s;
   EXPECT_TRUE(plan().empty()) << "should not fetch until the position changes";
   subscriptions_.requestReset(state(0), {ResetPolicy::Kind::Earliest, {}});
@@ -152,7 +152,7 @@ TEST_F(FetcherTest, StopsAtCorruptBatch) {
   bad.back() ^= std::byte{1};
   respond(1, {data(0, Buffer::adopt(bad))});
   ASSERT_EQ(buffer_.size(), 1U);
-  EXPECT_EQ(buffer_.front()->arrivalError().code(), ErrorCode::CorruptMessage);
+  EXPECT_EQ(buffered().front()->arrivalError().code(), ErrorCode::CorruptMessage);
   EXPECT_TRUE(plan().empty());
 }
 
@@ -373,7 +373,7 @@ TEST_F(FetcherTest, DiscardsInFlightDataOnlyForRevokedPartition) {
   respond(1, {data(0, batch(2)), data(2, batch(2))});
   ASSERT_EQ(bufferedPositions(), Offsets{2})
       << "should drop partition 0, which is in the response but has left the session";
-  EXPECT_EQ(buffer_[0]->source().partition->partition, 2);
+  EXPECT_EQ(buffered()[0]->source().partition->partition, 2);
   respond(1, {data(2, batch(4))});
   EXPECT_EQ(bufferedPositions(), (Offsets{2, 4}));
 }
@@ -399,7 +399,7 @@ TEST_F(FetcherTest, CorruptResponseDiscardsDataFetchedAhead) {
   respond(1, {data(0, Buffer::adopt(bad))});
   respond(1, {data(0, batch(4))});
   ASSERT_EQ(bufferedPositions(), Offsets{2});
-  EXPECT_EQ(buffer_.back()->arrivalError().code(), ErrorCode::CorruptMessage);
+  EXPECT_EQ(buffered().back()->arrivalError().code(), ErrorCode::CorruptMessage);
   EXPECT_TRUE(plan().empty()) << "should not fetch until the application seeks";
 }
 

@@ -3,6 +3,7 @@
 #include <klamm/detail/cancellation.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -24,25 +25,35 @@ class PollInterruption final : public detail::Interruptible {
   const std::stop_token& stop_;
 };
 
-/// The first entry of the buffer that poll() would read or free.
-struct NextFetched {
-  FetchBuffer::iterator at;
-  bool isStale = false;  ///< revoked, or invalidated by a seek
+/// The memory for the decompressed batches that partitions leave half read at the end of their turns.
+constexpr std::size_t kHalfReadBudget = std::size_t{32} * 1024 * 1024;
+/// The length of a turn while the I/O thread decompresses for its partition.
+constexpr Millis kHelpedTurn{20};
+
+enum class EntryStatus : std::uint8_t {
+  Readable,
+  Paused,
+  Stale,  ///< revoked, or invalidated by a seek
 };
 
-NextFetched nextFetched(const ConsumerShared& shared, FetchBuffer::iterator from) KLAMM_REQUIRES(shared.mutex) {
-  for (; from != shared.fetched.end(); ++from) {
-    const FetchedSource& source = (*from)->source();
-    const PartitionState* state = shared.subscriptions.partitions().find(source.partition, source.incarnation);
-    if (state == nullptr) return {.at = from, .isStale = true};
-    // A reset to the end must not wait for resume(), because it would skip the records of the pause.
-    if (!state->paused || ((*from)->isBrokerError() && state->bufferedBytes == 0)) return {.at = from};
-  }
-  return {.at = from};
+EntryStatus statusOf(const ConsumerShared& shared, const FetchedPartition& entry) KLAMM_REQUIRES(shared.mutex) {
+  const FetchedSource& source = entry.source();
+  const PartitionState* state = shared.subscriptions.partitions().find(source.partition, source.incarnation);
+  if (state == nullptr) return EntryStatus::Stale;
+  // A reset to the end must not wait for resume(), because it would skip the records of the pause.
+  return state->paused && !entry.isBrokerError() ? EntryStatus::Paused : EntryStatus::Readable;
 }
 
-/// Both must belong to one partition.
+/// Returns true if the entry's open batch is too large to wait for its next turn. A thousand partitions could otherwise
+/// each hold a decompressed batch.
+bool mustFinishBatch(const FetchBuffer& buffer, const FetchedPartition& entry) noexcept {
+  const std::size_t decompressed = entry.memoryInBytes() - entry.sizeInBytes();
+  return buffer.queueCount() > 1 && decompressed * buffer.queueCount() > kHalfReadBudget;
+}
+
+/// Makes one run of the last two, if two entries of a partition have added them.
 void mergeLastTwoRuns(std::vector<detail::PartitionRun>& runs) {
+  if (runs.size() < 2 || runs[runs.size() - 2].partition != runs.back().partition) return;
   detail::PartitionRun last = std::move(runs.back());
   runs.pop_back();
   detail::PartitionRun& first = runs.back();
@@ -53,6 +64,21 @@ void mergeLastTwoRuns(std::vector<detail::PartitionRun>& runs) {
 
 }  // namespace
 
+/// One poll's way through the buffer. It visits each queue at most once, so a partition's records are contiguous.
+struct FetchCollector::Round {
+  detail::FetchedRecords& out;
+  const detail::PollOptions& options;
+  const std::size_t limit;
+
+  bool hasBegun = false;
+  FetchBuffer::Iterator queue = {};   ///< the one whose turn it is
+  std::size_t queuesLeft = 0;         ///< including that one; 0 ends the poll
+  FetchedPartition* entry = nullptr;  ///< set while its records are being read
+  bool finishesBatch = false;         ///< the turn ends with that entry's open batch
+  bool hasTakenRewound = false;
+  bool hasFreed = false;
+};
+
 FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread,
                                DriverLink& link, UnfinishedRecords& unfinished)
     : settings_(settings), shared_(shared), link_(link), unfinished_(unfinished), helper_([&thread](net::Task task) {
@@ -60,37 +86,10 @@ FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared&
       }) {}
 
 bool FetchCollector::hasWork(ConsumerShared& shared) {
-  return nextFetched(shared, shared.fetched.begin()).at != shared.fetched.end();
-}
-
-FetchedPartition* FetchCollector::pickFetched(bool& freed) {
-  if (shared_.lossIsUnreported()) return nullptr;  // report the loss first; the records are stale
-  auto& fetched = shared_.fetched;
-  NextFetched next = nextFetched(shared_, fetched.begin());
-  while (next.isStale) {
-    const auto following = fetched.erase(next.at);
-    freed = true;
-    next = nextFetched(shared_, following);
+  for (const FetchBuffer::Queue& queue : shared.fetched) {
+    if (statusOf(shared, *queue.front()) != EntryStatus::Paused) return true;
   }
-  return next.at == fetched.end() ? nullptr : next.at->get();
-}
-
-bool FetchCollector::advancePosition(FetchedPartition& fetched, bool keepsDrained, bool& freed) {
-  PartitionState* state =
-      shared_.subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
-  if (state == nullptr) return false;
-  SubscriptionState::onConsumed(*state, fetched.position(), fetched.epoch());
-  if (const auto lag = state->lag(settings_.fetch.readCommitted))
-    shared_.metrics.lag.add(static_cast<double>(*lag), shared_.polledAt());
-  if (!fetched.drained()) return true;
-  auto& buffer = shared_.fetched;
-  const auto at =
-      std::find_if(buffer.begin(), buffer.end(), [&](const auto& entry) { return entry.get() == &fetched; });
-  if (keepsDrained) drained_.push_back(std::move(*at));
-  state->bufferedBytes -= std::min(state->bufferedBytes, fetched.sizeInBytes());
-  buffer.erase(at);
-  freed = true;
-  return true;
+  return false;
 }
 
 Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOptions& options) {
@@ -108,16 +107,18 @@ Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOpt
     isCollecting_ = false;
     if (decoder != nullptr) decoder->caller = nullptr;
   });
-  FetchedPartition* fetched = nullptr;
+  Round round{.out = out, .options = options, .limit = std::min(settings_.maxPollRecords, options.maxRecords)};
   try {
-    Error error = takeFetched(out, options, fetched);
+    Error error;
+    while (out.count < round.limit && !error && pickEntry(round)) error = takeEntry(round);
+    if (round.hasFreed) link_.continueFetching();
     KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
     if (options.isAsync) unfinished_.track(out);
     // The record stays buffered. If it is really bad, the next poll says so.
     if (error.code() == ErrorCode::SerializationFailed && interruption.isInterrupted()) error = link_.takeWakeup();
     return error;
   } catch (...) {
-    putBack(out.partitions, fetched);
+    putBack(out.partitions, round.entry);
     throw;
   }
 }
@@ -151,18 +152,20 @@ bool FetchCollector::restoreTaken(const TopicPartition& partition, const OffsetA
   const MutexLock lock(shared_.mutex);
   PartitionState* state = shared_.subscriptions.partitions().edit(partition);
   if (state == nullptr) return false;
-  auto& buffer = shared_.fetched;
+
   const auto isCurrent = [&](const auto& entry) { return entry->source().incarnation == state->incarnation; };
   const auto isNeeded = [&](const auto& entry) { return isCurrent(entry) && to.offset < entry->position(); };
   const auto hasRecord = [&](const auto& entry) { return isNeeded(entry) && entry->firstOffset() <= to.offset; };
-  if (std::none_of(drained_.begin(), drained_.end(), hasRecord) &&
-      std::none_of(buffer.begin(), buffer.end(), hasRecord))
-    return false;
-  const auto end = std::stable_partition(drained_.begin(), drained_.end(), isNeeded);
-  buffer.insert(buffer.begin(), std::make_move_iterator(drained_.begin()), std::make_move_iterator(end));
-  drained_.erase(drained_.begin(), end);
-  for (const auto& entry : buffer) {
-    if (!isCurrent(entry)) continue;
+  const auto buffered = shared_.fetched.find(state->name.get());
+  const bool isBuffered = buffered != shared_.fetched.end() && hasRecord(buffered->front());
+  if (!isBuffered && std::ranges::none_of(drained_, hasRecord)) return false;
+
+  FetchBuffer::Queue needed;
+  for (auto at = drained_.begin(); at != drained_.end();) {
+    const auto entry = at++;
+    if (isNeeded(*entry)) needed.splice(needed.end(), drained_, entry);
+  }
+  for (const auto& entry : *shared_.fetched.restore(state->name.get(), needed)) {
     if (entry->drained()) state->bufferedBytes += entry->sizeInBytes();
     entry->rewind(to.offset);
   }
@@ -171,59 +174,128 @@ bool FetchCollector::restoreTaken(const TopicPartition& partition, const OffsetA
   return true;
 }
 
-Error FetchCollector::takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
-                                  FetchedPartition*& fetched) {
+// ---- taking turns ---------------------------------------------------------------------------------------------------
+
+bool FetchCollector::pickEntry(Round& round) {
+  const MutexLock lock(shared_.mutex);
+  if (shared_.lossIsUnreported()) return false;  // report the loss first; the records are stale
+  if (!std::exchange(round.hasBegun, true)) {
+    round.queue = shared_.fetched.begin();
+    round.queuesLeft = shared_.fetched.queueCount();
+  }
+
+  while (round.queuesLeft > 0) {
+    FetchedPartition& entry = *round.queue->front();
+    switch (statusOf(shared_, entry)) {
+      case EntryStatus::Stale:
+        removeEntry(round, /*keeps=*/false);
+        break;
+      case EntryStatus::Paused:
+        entry.abandonWindow();  // the others would get no help for as long as the pause lasts
+        ++round.queue;
+        --round.queuesLeft;
+        break;
+      case EntryStatus::Readable:
+        // Taking more than was put back would make room for more fetches, each time that it is put back again.
+        if (round.hasTakenRewound && !entry.wasRewound()) return false;
+        round.entry = &entry;
+        round.finishesBatch = mustFinishBatch(shared_.fetched, entry) && !extendsTurn(entry);
+        return true;
+    }
+  }
+  return false;
+}
+
+Error FetchCollector::takeEntry(Round& round) {
+  detail::FetchedRecords& out = round.out;
+  FetchedPartition& entry = *round.entry;
+  const std::size_t runs = out.runs.size();
+  const std::size_t partitions = out.partitions.size();
+  const std::size_t count = out.count;
+  const std::uint64_t bytes = entry.bytesTaken();
+
   // A grown response is handed out in pieces. A slow application could otherwise exceed max.poll.interval.ms.
   const FetchSettings& fetch = settings_.fetch;
-  const std::size_t maxBytes = fetch.growthBudget > 0 ? static_cast<std::size_t>(fetch.partitionMaxBytes) : SIZE_MAX;
-  const std::size_t limit = std::min(settings_.maxPollRecords, options.maxRecords);
-  bool freed = false;
-  Error error;
-  bool hasEnough = false;
-  while (out.count < limit && !error && !hasEnough) {
-    {
-      const MutexLock lock(shared_.mutex);
-      fetched = pickFetched(freed);
-    }
-    if (fetched == nullptr) break;
-    FetchedPartition& taken = *fetched;
-    // Each partition's records must be contiguous. If a partition reappears after another, leave it for the next poll.
-    const auto& name = taken.source().partition;
-    const bool isRepeated = std::any_of(out.partitions.begin(), out.partitions.end(),
-                                        [&](const auto& run) { return run.partition == name; });
-    if (isRepeated && out.partitions.back().partition != name) break;
-    const std::size_t runs = out.runs.size();
-    const std::size_t partitions = out.partitions.size();
-    const std::size_t count = out.count;
-    const std::uint64_t bytes = taken.bytesTaken();
-    const Status status = taken.take(limit - count, out, options.decoder, maxBytes, &helper_);
-    bool isCurrent = false;
-    {
-      const MutexLock lock(shared_.mutex);
-      const std::uint64_t newBytes = taken.bytesTaken() - bytes;
-      fetched = nullptr;
-      // Taking all that was put back would make room for more fetches, each time that it is put back again.
-      const bool isLastEntry = !taken.drained() || (taken.wasRewound() && out.count > count);
-      isCurrent = advancePosition(taken, /*keepsDrained=*/options.onlyTakes, freed);
-      hasEnough = isCurrent && isLastEntry && status;
-      if (isCurrent) {
-        shared_.metrics.bytes += newBytes;
-        shared_.metrics.records += out.count - count;
-      }
-    }
-    if (!isCurrent) {  // the position has jumped meanwhile
+  const std::size_t piece = fetch.growthBudget > 0 ? static_cast<std::size_t>(fetch.partitionMaxBytes) : SIZE_MAX;
+  const Status status =
+      entry.take(round.limit - count, out, round.options.decoder, round.finishesBatch ? 0 : piece, &helper_);
+
+  {
+    const MutexLock lock(shared_.mutex);
+    round.entry = nullptr;
+    if (!advancePosition(entry)) {
       out.runs.resize(runs);
       out.partitions.resize(partitions);
       out.count = count;
-    } else if (!status) {
-      if (!out.partitions.empty()) break;
-      error = handleError(taken, status.error());
-    } else if (isRepeated && out.partitions.size() > partitions) {
+      return {};
+    }
+    shared_.metrics.bytes += entry.bytesTaken() - bytes;
+    shared_.metrics.records += out.count - count;
+    if (status) {
       mergeLastTwoRuns(out.partitions);
+      if (entry.wasRewound() && out.count > count) round.hasTakenRewound = true;
+      advanceRound(round, entry);
+      return {};
     }
   }
-  if (freed) link_.continueFetching();
-  return error;
+
+  if (out.partitions.empty()) return handleError(entry, status.error());
+  round.queuesLeft = 0;  // the partition keeps its turn, so the next poll reports the error
+  return {};
+}
+
+bool FetchCollector::advancePosition(const FetchedPartition& entry) {
+  PartitionState* state = shared_.subscriptions.partitions().edit(entry.source().partition, entry.source().incarnation);
+  if (state == nullptr) return false;
+  SubscriptionState::onConsumed(*state, entry.position(), entry.epoch());
+  if (const auto lag = state->lag(settings_.fetch.readCommitted))
+    shared_.metrics.lag.add(static_cast<double>(*lag), shared_.polledAt());
+  if (entry.drained()) state->bufferedBytes -= std::min(state->bufferedBytes, entry.sizeInBytes());
+  return true;
+}
+
+void FetchCollector::advanceRound(Round& round, const FetchedPartition& entry) {
+  const detail::FetchedRecords& out = round.out;
+  const bool isFull = out.count == round.limit;
+  const bool stops = isFull || !entry.drained() || round.finishesBatch;
+  // A partition that got only the rest of a poll starts the next one. Others could otherwise always leave it one
+  // record.
+  const bool wasCutShort = isFull && out.partitions.back().count < out.count;
+  const bool keepsTurn =
+      wasCutShort || entry.stopsAtError() || mustFinishBatch(shared_.fetched, entry) || extendsTurn(entry);
+
+  const bool hasQueue = !entry.drained() || removeEntry(round, /*keeps=*/round.options.onlyTakes);
+  if (!hasQueue || !stops) return;
+  if (keepsTurn) {
+    round.queuesLeft = 0;
+    return;
+  }
+  shared_.fetched.passTurn(round.queue++);
+  endTurn(round);
+}
+
+/// The I/O thread decompresses for one partition at a time. With turns of one poll, a fast reader would get hardly any
+/// of that help.
+bool FetchCollector::extendsTurn(const FetchedPartition& entry) noexcept {
+  if (!entry.hasWindow()) return false;
+  const TimePoint now = shared_.polledAt();
+  turnEndsAt_ = std::min(turnEndsAt_, now + kHelpedTurn);
+  return now < turnEndsAt_;
+}
+
+bool FetchCollector::removeEntry(Round& round, bool keeps) {
+  FetchBuffer::Queue freed;
+  const auto next = std::next(round.queue);
+  round.hasFreed = true;
+  if (!shared_.fetched.moveFront(round.queue, keeps ? drained_ : freed)) return true;
+  round.queue = next;
+  endTurn(round);
+  return false;
+}
+
+void FetchCollector::endTurn(Round& round) noexcept {
+  --round.queuesLeft;
+  turnEndsAt_ = kNever;
 }
 
 Error FetchCollector::handleError(const FetchedPartition& fetched, Error error) {

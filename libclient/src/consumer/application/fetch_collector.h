@@ -1,7 +1,6 @@
 #pragma once
 // Takes fetched records out of the buffer for poll(), and advances the positions.
 
-#include <memory>
 #include <vector>
 
 #include "consumer/application/driver_link.h"
@@ -10,6 +9,9 @@
 
 namespace klamm::consumer {
 
+/// A poll takes all that is buffered, up to its limit, so a slow application gets larger polls. If records are left,
+/// the partitions take turns of one poll each, so that none waits for another's whole backlog.
+///
 /// Holds ConsumerShared::mutex to choose an entry and to advance its position, but not while it reads the records.
 /// Threading: the application's thread. A deserializer may call the consumer during collect().
 class FetchCollector {
@@ -33,14 +35,19 @@ class FetchCollector {
   void resetOutOfRangeToEarliest() noexcept { resetsToEarliest_ = true; }
 
  private:
-  /// Points `fetched` at the entry that it is reading, so that the caller can put it back after an exception.
-  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
-                                  FetchedPartition*& fetched);
-  /// Returns the next entry to read, or null. Sets `freed` if it removes a stale one.
-  [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_.mutex);
-  /// Returns false if the position has jumped meanwhile. Removes a drained entry, and then sets `freed`.
-  [[nodiscard]] bool advancePosition(FetchedPartition& fetched, bool keepsDrained, bool& freed)
-      KLAMM_REQUIRES(shared_.mutex);
+  struct Round;
+
+  /// Sets the entry to read next, and removes the stale ones on the way. Returns false if there is none.
+  [[nodiscard]] bool pickEntry(Round& round);
+  [[nodiscard]] Error takeEntry(Round& round);
+  /// Returns false if the position has jumped meanwhile.
+  [[nodiscard]] bool advancePosition(const FetchedPartition& entry) KLAMM_REQUIRES(shared_.mutex);
+  /// Decides whether the turn and the poll go on. Removes the entry if it is drained.
+  void advanceRound(Round& round, const FetchedPartition& entry) KLAMM_REQUIRES(shared_.mutex);
+  [[nodiscard]] bool extendsTurn(const FetchedPartition& entry) noexcept;
+  /// Removes the first entry of the round's queue. Returns false, and ends the turn, if it was the last.
+  bool removeEntry(Round& round, bool keeps) KLAMM_REQUIRES(shared_.mutex);
+  void endTurn(Round& round) noexcept;
   /// Resets or fetches the partition again if the error calls for it. Returns what poll() must throw, if anything.
   [[nodiscard]] Error handleError(const FetchedPartition& fetched, Error error);
   void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
@@ -50,7 +57,8 @@ class FetchCollector {
   DriverLink& link_;
   UnfinishedRecords& unfinished_;
   DecompressionHelper helper_;
-  std::vector<std::unique_ptr<FetchedPartition>> drained_;  ///< by the last collect(), for restoreTaken()
+  FetchBuffer::Queue drained_;     ///< by the last collect(), for restoreTaken()
+  TimePoint turnEndsAt_ = kNever;  ///< see extendsTurn()
   bool isCollecting_ = false;
   bool resetsToEarliest_ = false;
 };

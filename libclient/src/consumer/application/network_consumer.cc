@@ -961,10 +961,12 @@ BootTime NetworkConsumer::sessionRenewedAt() const {
 std::map<TopicPartition, std::int64_t> NetworkConsumer::fetchedBytes() const {
   std::map<TopicPartition, std::int64_t> bytes;
   const MutexLock lock(shared_->mutex);
-  for (const auto& fetched : shared_->fetched) {
-    const FetchedSource& source = fetched->source();
-    if (shared_->subscriptions.partitions().find(source.partition, source.incarnation) != nullptr)
-      bytes[*source.partition] += static_cast<std::int64_t>(fetched->memoryInBytes());
+  for (const FetchBuffer::Queue& queue : shared_->fetched) {
+    for (const auto& entry : queue) {
+      const FetchedSource& source = entry->source();
+      if (shared_->subscriptions.partitions().find(source.partition, source.incarnation) != nullptr)
+        bytes[*source.partition] += static_cast<std::int64_t>(entry->memoryInBytes());
+    }
   }
   return bytes;
 }
@@ -984,7 +986,7 @@ void NetworkConsumer::discardFetched(const TopicPartition& partition) {
     PartitionState* state = shared_->subscriptions.partitions().edit(partition);
     if (state == nullptr || !state->hasPosition()) return;
     SubscriptionState::refetch(*state);
-    std::erase_if(shared_->fetched, [&](const auto& fetched) { return *fetched->source().partition == partition; });
+    shared_->fetched.erase(state->name.get());
   }
   link_.postRun();
 }

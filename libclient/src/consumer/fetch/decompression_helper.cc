@@ -59,6 +59,11 @@ void BatchWindow::abandon() {
   decompressed_ = std::vector<Decompressed>();
 }
 
+bool BatchWindow::isFinished() {
+  const MutexLock lock(mutex_);
+  return next_ >= endOfBytes(batches_);
+}
+
 void BatchWindow::decompress() {
   std::size_t room = kMaxDecompressed;
   for (auto batches = slowBatchesIn(batches_); !batches.empty() && room > 0; batches.pop_back()) {
@@ -79,7 +84,8 @@ void BatchWindow::decompress() {
 
 std::shared_ptr<BatchWindow> DecompressionHelper::start(const record::BatchHeader& open, const Buffer& following) {
   if (following.size() < kMinWindow || !hasSlowCodec(open) || !post_) return nullptr;
-  if (const auto previous = current_.lock()) previous->abandon();  // its partition may stay paused for long
+  // Its partition waits for another turn. If each turn replaced the window, most of the work would be thrown away.
+  if (const auto previous = current_.lock(); previous && !previous->isFinished()) return nullptr;
   if (!std::exchange(hasStarted_, true)) keepFreedWindowsMapped();
   auto window = std::make_shared<BatchWindow>(following.slice(0, std::min(following.size(), kMaxWindow)));
   current_ = window;

@@ -37,6 +37,8 @@ class BatchWindow {
   [[nodiscard]] std::optional<record::RecordReader> take(const record::RecordBatchView& batch);
   /// Frees the decompressed records, and stops decompress().
   void abandon();
+  /// Returns true if it is abandoned, or the application has taken its last batch.
+  [[nodiscard]] bool isFinished();
   /// Works backwards until it meets the application, fails or reaches kMaxDecompressed.
   void decompress();
 
@@ -62,8 +64,8 @@ class DecompressionHelper {
   /// `post` runs a task on the I/O thread.
   explicit DecompressionHelper(std::function<void(net::Task)> post) : post_(std::move(post)) {}
 
-  /// Starts a window on the batches that follow `open`, and abandons the previous one. Returns null if that would
-  /// not pay.
+  /// Starts a window on the batches that follow `open`. Returns null if that would not pay, or if the previous window
+  /// is not finished.
   [[nodiscard]] std::shared_ptr<BatchWindow> start(const record::BatchHeader& open, const Buffer& following);
   /// Starts no more windows.
   void disable() noexcept { post_ = nullptr; }

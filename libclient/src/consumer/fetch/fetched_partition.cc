@@ -20,7 +20,7 @@ FetchedPartition::FetchedPartition(FetchedSource source)
 }
 
 FetchedPartition::~FetchedPartition() {
-  if (window_) window_->abandon();  // after a seek, the I/O thread has a Fetch to send
+  abandonWindow();  // after a seek, the I/O thread has a Fetch to send
 }
 
 std::unique_ptr<FetchedPartition> FetchedPartition::fromRecords(FetchedSource source, Buffer records) {
@@ -145,6 +145,7 @@ Result<record::RecordReader> FetchedPartition::recordsOf(const record::RecordBat
   if (window_ && !window_->endsBefore(batch)) {
     if (auto records = window_->take(batch)) return std::move(*records);
   } else if (helper != nullptr) {
+    abandonWindow();
     window_ = helper->start(batch.header(), batches_.rest());
   }
   return batch.records(kMaxDecompressedBatch);
@@ -234,7 +235,7 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
   const std::size_t firstRun = out.runs.size();
   const std::size_t before = out.count;
   const std::int64_t from = position_;
-  bool isRejected = false;
+  isRejected_ = false;
   std::size_t opened = inBatch_ ? header_.sizeInBytes() : 0;
   while (out.count - before < limit && !drained_ && !readError_) {
     if (!inBatch_) {
@@ -244,8 +245,8 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
       if (inBatch_) opened += header_.sizeInBytes();
       continue;
     }
-    isRejected = !takeRun(limit - (out.count - before), out, decoder);
-    if (isRejected || (out.count - before == limit && records_.remaining() > 0)) break;
+    isRejected_ = !takeRun(limit - (out.count - before), out, decoder);
+    if (isRejected_ || (out.count - before == limit && records_.remaining() > 0)) break;
     if (auto read = records_.status(); !read)
       readError_ = read.error();
     else
@@ -263,7 +264,7 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
                               .next = {position_, epoch_, {}}});
     return {};  // the next call reports any failure
   }
-  if (isRejected) return klamm::fail(ErrorCode::SerializationFailed, "cannot deserialize a record");
+  if (isRejected_) return klamm::fail(ErrorCode::SerializationFailed, "cannot deserialize a record");
   if (readError_) return readError();
   return {};
 }

@@ -93,6 +93,14 @@ class FetchedPartition {
   /// another thread may decompress later batches meanwhile.
   [[nodiscard]] Status take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder = nullptr,
                             std::size_t maxBytes = SIZE_MAX, DecompressionHelper* helper = nullptr);
+  /// Returns true if the last take() has stopped at damage or a rejected record.
+  [[nodiscard]] bool stopsAtError() const noexcept { return isRejected_ || readError_; }
+  /// Returns true if the I/O thread has been asked to decompress the next batches.
+  [[nodiscard]] bool hasWindow() const noexcept { return window_ != nullptr; }
+  /// Frees those batches, and the helper for another entry.
+  void abandonWindow() {
+    if (window_) window_->abandon();
+  }
   /// Returns the decompressed size of the records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
   [[nodiscard]] bool drained() const noexcept { return drained_ && !readError_; }
@@ -144,8 +152,9 @@ class FetchedPartition {
   std::int64_t position_ = 0;
   std::optional<std::int32_t> epoch_;
   std::uint64_t bytesTaken_ = 0;
-  bool drained_ = false;  ///< all valid batches have been taken
-  Error readError_;       ///< found by take(); no more records follow
+  bool isRejected_ = false;  ///< by the decoder, in the last take()
+  bool drained_ = false;     ///< all valid batches have been taken
+  Error readError_;          ///< found by take(); no more records follow
 };
 
 }  // namespace klamm::consumer

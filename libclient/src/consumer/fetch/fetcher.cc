@@ -478,7 +478,7 @@ void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, Fetch
   state.bufferedBytes += result.records->sizeInBytes();
   state.batchBytes = static_cast<std::int32_t>(result.records->lastBatchBytes());
   state.blocked = !result.records->isIntact();
-  buffer.push_back(std::move(result.records));
+  buffer.push(std::move(result.records));
 }
 
 bool Fetcher::isBehind(const PartitionState& state) const noexcept {
@@ -514,8 +514,7 @@ void Fetcher::queueError(const PartitionResult& result, PartitionState& state, F
       result.error, "fetching " + result.name->toString() + " from offset " + std::to_string(result.fetchOffset));
   if (result.error == ErrorCode::OffsetOutOfRange)
     error = error.withDetails({.positions = {{*result.name, result.fetchOffset}}});
-  buffer.push_back(
-      FetchedPartition::fromError(std::move(source), client::withTopic(std::move(error), result.name->topic)));
+  buffer.push(FetchedPartition::fromError(std::move(source), client::withTopic(std::move(error), result.name->topic)));
 }
 
 bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {

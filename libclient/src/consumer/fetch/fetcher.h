@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -16,6 +15,7 @@
 #include "base/result.h"
 #include "client/metadata/metadata.h"
 #include "client/network/network_client.h"
+#include "consumer/fetch/fetch_buffer.h"
 #include "consumer/fetch/fetch_growth.h"
 #include "consumer/fetch/fetch_preview.h"
 #include "consumer/fetch/fetch_session.h"
@@ -24,9 +24,6 @@
 #include "protocol/01_fetch.h"
 
 namespace klamm::consumer {
-
-/// Fetched data that the application has not taken yet, in order of arrival.
-using FetchBuffer = std::deque<std::unique_ptr<FetchedPartition>>;
 
 /// The parsed fetch configuration.
 struct FetchSettings {

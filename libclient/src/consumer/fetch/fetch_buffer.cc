@@ -1,0 +1,69 @@
+#include "consumer/fetch/fetch_buffer.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace klamm::consumer {
+
+FetchBuffer::Iterator FetchBuffer::find(const TopicPartition* name) noexcept {
+  const auto found = byName_.find(name);
+  return found == byName_.end() ? end() : found->second;
+}
+
+FetchBuffer::Iterator FetchBuffer::findOrAdd(const TopicPartition* name) {
+  if (const auto queue = find(name); queue != end()) return queue;
+
+  // A failed allocation must not leave an empty queue in the buffer.
+  std::list<Queue> added(1);
+  const auto queue = added.begin();
+  byName_.emplace(name, queue);
+  queues_.splice(queues_.end(), added);
+  return queue;
+}
+
+void FetchBuffer::push(std::unique_ptr<FetchedPartition> entry) {
+  const TopicPartition* name = entry->source().partition.get();
+  Queue added;
+  added.push_back(std::move(entry));
+
+  Queue& queue = *findOrAdd(name);
+  queue.splice(queue.end(), added);
+  ++size_;
+}
+
+bool FetchBuffer::moveFront(Iterator queue, Queue& to) noexcept {
+  to.splice(to.end(), *queue, queue->begin());
+  --size_;
+  if (!queue->empty()) return false;
+
+  erase(to.back()->source().partition.get());
+  return true;
+}
+
+FetchBuffer::Iterator FetchBuffer::restore(const TopicPartition* name, Queue& entries) {
+  const auto queue = findOrAdd(name);
+  size_ += entries.size();
+  queue->splice(queue->begin(), entries);
+  KLAMM_CHECK(!queue->empty());
+
+  queues_.splice(queues_.begin(), queues_, queue);
+  return queue;
+}
+
+void FetchBuffer::erase(const TopicPartition* name) noexcept {
+  const auto queue = find(name);
+  if (queue == end()) return;
+
+  size_ -= queue->size();
+  byName_.erase(name);
+  queues_.erase(queue);
+}
+
+void FetchBuffer::clear() noexcept {
+  byName_.clear();
+  queues_.clear();
+  size_ = 0;
+}
+
+}  // namespace klamm::consumer
