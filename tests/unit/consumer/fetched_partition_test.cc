@@ -233,6 +233,26 @@ TEST(FetchedPartition, RejectsInvalidOffsets) {
   }
 }
 
+/// With an earlier batch's epoch, the position would lie past that epoch's end, and the log would look truncated.
+TEST(FetchedPartition, ThePositionOfARejectedRecordHasNoEpochFromBeforeAGapOrARewind) {
+  struct RejectsFrom41 final : detail::RecordDecoder {
+    std::int32_t decode(const TopicPartition&, const detail::RecordRun& run, const std::shared_ptr<const void>&,
+                        std::size_t) override {
+      return run.baseOffset < 41 ? run.count : 0;
+    }
+  } decoder;
+  const Buffer batches = joined({makeBatch({.leaderEpoch = 1}), makeBatch({.baseOffset = 41, .count = 2})});
+  const auto fetched = FetchedPartition::fromRecords(source(), batches);
+  detail::FetchedRecords out;
+  ASSERT_TRUE(fetched->take(10, out, &decoder));
+  EXPECT_EQ(out.partitions.at(0).next, (OffsetAndMetadata{41, 5, ""}));
+
+  EXPECT_EQ(offsetsOf(*fetched).size(), 2U);
+  fetched->rewind(42);
+  EXPECT_FALSE(fetched->take(10, out, &decoder));
+  EXPECT_NE(fetched->epoch(), 1);
+}
+
 TEST(FetchedPartition, ABatchWithoutAnEpochInheritsNone) {
   auto fetched =
       FetchedPartition::fromRecords(source(), joined({makeBatch({}), makeBatch({.baseOffset = 1, .leaderEpoch = -1})}));

@@ -133,9 +133,15 @@ bool FetchedPartition::shouldSkip(const record::RecordBatchView& batch) {
   return header.isControl();
 }
 
-void FetchedPartition::closeBatch() {
-  position_ = std::max(position_, header_.nextOffset());
+/// Both change together. An earlier batch's epoch may end before the offset, and the log would then look truncated.
+void FetchedPartition::advanceTo(std::int64_t offset) noexcept {
+  if (offset <= position_) return;
+  position_ = offset;
   epoch_ = header_.partitionLeaderEpoch >= 0 ? std::optional(header_.partitionLeaderEpoch) : std::nullopt;
+}
+
+void FetchedPartition::closeBatch() {
+  advanceTo(header_.nextOffset());
   records_ = {};
   inBatch_ = false;
 }
@@ -166,8 +172,7 @@ void FetchedPartition::nextMessages() {
   header_ = converted->header;
   batches_ = record::BatchReader(rest.slice(header_.sizeInBytes()));
   records_ = record::RecordReader(header_, std::move(converted->records));
-  position_ = std::max(position_, header_.baseOffset);
-  epoch_.reset();  // the epoch of an earlier batch would look like a truncated log
+  advanceTo(header_.baseOffset);
   inBatch_ = true;
 }
 
@@ -189,7 +194,7 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
     closeBatch();
     return;
   }
-  position_ = std::max(position_, header_.baseOffset);
+  advanceTo(header_.baseOffset);
   auto records = recordsOf(**batch, helper);
   if (!records) {
     readError_ = records.error();
@@ -224,9 +229,8 @@ bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, d
   }
   out.runs.push_back(run);
   out.count += static_cast<std::size_t>(run.count);
-  position_ = scanned.lastOffset + 1;
+  advanceTo(scanned.lastOffset + 1);
   bytesTaken_ += scanned.bytes;
-  epoch_ = header_.partitionLeaderEpoch >= 0 ? std::optional(header_.partitionLeaderEpoch) : std::nullopt;
   return isWhole;
 }
 

@@ -119,6 +119,8 @@ class FetchedPartition {
   [[nodiscard]] Result<record::RecordReader> recordsOf(const record::RecordBatchView& batch,
                                                        DecompressionHelper* helper);
   [[nodiscard]] bool shouldSkip(const record::RecordBatchView& batch);
+  /// Moves the position forwards, and takes the epoch of the current batch.
+  void advanceTo(std::int64_t offset) noexcept;
   void closeBatch();
   /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
   [[nodiscard]] bool takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
