@@ -107,6 +107,7 @@ void add(Fields& fields, const consumer::ConsumerSettings& consumer) {
   FIELD(fetch, growthBudget);
   FIELD(fetch, maxWait);
   FIELD(fetch, checkCrcs);
+  FIELD(fetch, decompressionLimit);
   FIELD(fetch, readCommitted);
   FIELD(fetch, rack);
   FIELD(fetch, retryBackoff);
@@ -302,6 +303,7 @@ const std::vector<KeyEffect> kKeyEffects = {
     {kConsumer, "max.poll.interval.ms", "1", {"group.maxPollInterval"}},
     {kConsumer, "max.poll.records", "1", {"consumer.maxPollRecords"}},
     {kConsumer, "partition.assignment.strategy", "range", {"consumer.assignors"}},
+    {kConsumer, "receive.message.max.bytes", "1000000000", {"fetch.decompressionLimit"}},
     {kConsumer, "session.timeout.ms", "10000", {"group.sessionTimeout"}},
 };
 

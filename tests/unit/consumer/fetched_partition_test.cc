@@ -220,6 +220,20 @@ TEST(FetchedPartition, NeverReadsOutOfBoundsOnMalformedRecords) {
   EXPECT_GT(refused, 1000U);
 }
 
+TEST(FetchedPartition, ReceiveMessageMaxBytesRaisesTheDecompressionLimitAndNeverLowersIt) {
+  EXPECT_EQ(decompressionLimitOf({{"receive.message.max.bytes", 1'000'000'000}}), 1'000'000'000U);
+  EXPECT_EQ(decompressionLimitOf({{"receive.message.max.bytes", 1'000'000}}), kMaxDecompressedBatch);
+  EXPECT_FALSE(decompressionLimitOf({{"receive.message.max.bytes", "1 GB"}}));
+
+  FetchedSource limited = source();
+  limited.decompressionLimit = 1000;
+  const Buffer batch = makeBatch({.codec = compress::CompressionType::Zstd, .valueSize = 1000});
+  detail::FetchedRecords out;
+  const Status status = FetchedPartition::fromRecords(limited, batch)->take(1, out);
+  ASSERT_FALSE(status);
+  EXPECT_NE(status.error().message().find("receive.message.max.bytes"), std::string::npos);
+}
+
 TEST(FetchedPartition, RejectsInvalidOffsets) {
   const Buffer good = makeBatch({.count = 2});
   for (const auto& [at, value] : std::vector<std::pair<std::size_t, std::int32_t>>{{23, -1}, {57, -5}, {0, -1}}) {

@@ -112,6 +112,10 @@ constexpr ForeignKey kKeys[] = {
     {.names = "https.ca.pem", .action = Login, .clients = kAll, .target = "ssl.truststore.certificates"},
 
     {.names = "partitioner", .action = Apply, .clients = kProducer},
+    {.names = "receive.message.max.bytes",
+     .action = Apply,
+     .clients = kConsumer,
+     .advice = "raises the limit of 256 MiB for a decompressed batch, and never lowers it"},
     {.names = "ssl.ca.location, ssl.certificate.location, ssl.key.location", .action = Apply, .clients = kAll},
     {.names = "sasl.oauthbearer.grant.type", .action = Apply, .clients = kAll, .redundant = "client_credentials"},
 
@@ -289,7 +293,7 @@ constexpr ForeignKey kKeys[] = {
      .clients = kAll,
      .advice = "check whether the partition's current lag is 0 instead",
      .redundant = "false"},
-    {.names = "queued.min.messages, queued.max.messages.kbytes, receive.message.max.bytes",
+    {.names = "queued.min.messages, queued.max.messages.kbytes",
      .action = Ignore,
      .clients = kAll,
      .advice = "use fetch.max.bytes and max.partition.fetch.bytes"},

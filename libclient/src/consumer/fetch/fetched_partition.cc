@@ -154,7 +154,7 @@ Result<record::RecordReader> FetchedPartition::recordsOf(const record::RecordBat
     abandonWindow();
     window_ = helper->start(batch.header(), batches_.rest());
   }
-  return batch.records(kMaxDecompressedBatch);
+  return batch.records(source_.decompressionLimit);
 }
 
 void FetchedPartition::nextMessages() {
@@ -164,9 +164,9 @@ void FetchedPartition::nextMessages() {
     batches_ = record::BatchReader(rest.slice(first->sizeInBytes));
     return;
   }
-  auto converted = record::convertMessages(rest, source_.checkCrcs, kMaxDecompressedBatch);
+  auto converted = record::convertMessages(rest, source_.checkCrcs, source_.decompressionLimit);
   if (!converted) {
-    readError_ = converted.error();
+    readError_ = withLimitAdvice(converted.error());
     return;
   }
   header_ = converted->header;
@@ -197,7 +197,7 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
   advanceTo(header_.baseOffset);
   auto records = recordsOf(**batch, helper);
   if (!records) {
-    readError_ = records.error();
+    readError_ = withLimitAdvice(records.error());
     return;
   }
   records_ = std::move(*records);

@@ -14,6 +14,7 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "consumer/fetch/decompression_helper.h"
+#include "consumer/fetch/decompression_limit.h"
 #include "consumer/subscription/log_identity.h"
 #include "protocol/01_fetch.h"
 #include "record/batch.h"
@@ -27,12 +28,10 @@ struct FetchedSource {
   std::int64_t fetchOffset = 0;
   bool checkCrcs = true;
   bool readCommitted = false;
+  std::size_t decompressionLimit = kMaxDecompressedBatch;
   /// Aborted transactions in the range (read_committed); any order.
   std::vector<protocol::FetchResponse::AbortedTransaction> aborted = {};
 };
-
-/// Maximum decompressed batch size. Real batches are smaller, so a larger one is treated as an attack.
-inline constexpr std::size_t kMaxDecompressedBatch = std::size_t{256} * 1024 * 1024;
 
 /// Describes validated records of a batch. The caller sets the owner.
 [[nodiscard]] inline detail::RecordRun runOf(const record::BatchHeader& header,

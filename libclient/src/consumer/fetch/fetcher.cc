@@ -289,6 +289,7 @@ Fetcher::PartitionResult Fetcher::validatePartition(const RequestedPartition& re
                        .fetchOffset = requested.target.offset,
                        .checkCrcs = settings_.checkCrcs,
                        .readCommitted = settings_.readCommitted,
+                       .decompressionLimit = settings_.decompressionLimit,
                        .aborted = {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
   if (copies) records = Buffer::copyOf(records.view());

@@ -34,6 +34,7 @@ struct FetchSettings {
   Duration maxWait = std::chrono::milliseconds(500);       ///< fetch.max.wait.ms
   bool checkCrcs = true;                                   ///< check.crcs
   bool readCommitted = false;                              ///< isolation.level
+  std::size_t decompressionLimit = kMaxDecompressedBatch;  ///< receive.message.max.bytes
   std::string rack = {};                                   ///< client.rack
   Duration retryBackoff = std::chrono::milliseconds(100);  ///< retry.backoff.ms
   Duration metadataMaxAge = std::chrono::minutes(5);       ///< metadata.max.age.ms, for the choice of a replica

@@ -44,10 +44,12 @@ bool areMessagesIntact(const Buffer& messages, std::size_t size, bool checkCrcs)
 
 }  // namespace
 
-AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs)
+AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs,
+                                     std::size_t decompressionLimit)
     : acquisition_(std::make_shared<const Acquisition>(std::move(acquisition))),
       lockTimeout_(acquisition_->lockTimeout),
       checkCrcs_(checkCrcs),
+      decompressionLimit_(decompressionLimit),
       batches_(std::move(batches)),
       unopenedRanges_(disjointRanges(std::move(ranges))) {}
 
@@ -103,21 +105,21 @@ std::size_t AcquiredPartition::openBatch() {
     skipTo(header.lastOffset() + 1, kGap);
     return 0;
   }
-  auto records = batch->records(kMaxDecompressedBatch);
+  auto records = batch->records(decompressionLimit_);
   if (records) return addEntries(header, std::move(*records));
-  noteDamage(records.error(), AcknowledgeType::Release);  // another member may be able to read it
+  noteDamage(withLimitAdvice(records.error()), AcknowledgeType::Release);  // another member may be able to read it
   return 0;
 }
 
 std::size_t AcquiredPartition::openMessages() {
   const Buffer rest = batches_.rest();
-  auto converted = record::convertMessages(rest, checkCrcs_, kMaxDecompressedBatch);
+  auto converted = record::convertMessages(rest, checkCrcs_, decompressionLimit_);
   const std::size_t size = converted ? converted->header.sizeInBytes() : rest.size();
   batches_ = record::BatchReader(rest.slice(size));
   if (converted && !areMessagesIntact(rest, size, checkCrcs_))  // the conversion checks only inner messages
     converted = klamm::fail(ErrorCode::CorruptMessage, "a message has a wrong CRC");
   if (converted) return addEntries(converted->header, {converted->header, std::move(converted->records)});
-  noteDamage(converted.error(), AcknowledgeType::Release);
+  noteDamage(withLimitAdvice(converted.error()), AcknowledgeType::Release);
   return 0;
 }
 

@@ -46,7 +46,8 @@ class AcquiredPartition {
   };
   using Range = protocol::ShareFetchResponse::AcquiredRecords;
 
-  AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs);
+  AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs,
+                    std::size_t decompressionLimit);
 
   [[nodiscard]] const Acquisition& acquisition() const noexcept { return *acquisition_; }
   [[nodiscard]] std::optional<Millis> lockTimeout() const noexcept { return lockTimeout_; }
@@ -122,6 +123,7 @@ class AcquiredPartition {
   std::shared_ptr<const Acquisition> acquisition_;
   std::optional<Millis> lockTimeout_;
   bool checkCrcs_;
+  std::size_t decompressionLimit_;
   record::BatchReader batches_;
   std::vector<Range>
       unopenedRanges_;  ///< the acquired offsets that open() has not reached; the lowest range is the last

@@ -264,7 +264,7 @@ void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetc
     Acquisition acquisition{
         .name = name, .id = id, .node = node_, .session = sessionNumber_, .lockTimeout = lockTimeoutOf(lockTimeoutMs)};
     out.acquired.emplace_back(std::move(acquisition), std::move(batches), std::move(data.acquiredRecords),
-                              settings_.checkCrcs);
+                              settings_.checkCrcs, settings_.decompressionLimit);
   }
 }
 

@@ -5,6 +5,7 @@
 #include "base/problems.h"
 #include "base/text.h"
 #include "client/config/client_config.h"
+#include "consumer/fetch/decompression_limit.h"
 
 namespace klamm::consumer {
 namespace {
@@ -42,6 +43,7 @@ Result<ShareSettings> ShareSettings::from(const Config& config) {
     settings.acquireMode = isRecordLimit ? AcquireMode::RecordLimit : AcquireMode::BatchOptimized;
   }
   settings.checkCrcs = get(config::checkCrcs);
+  problems.take(decompressionLimitOf(config), settings.decompressionLimit);
   settings.maxPollRecords = get(config::maxPollRecords);
   settings.fetchMinBytes = get(config::fetchMinBytes);
   settings.fetchMaxBytes = get(config::fetchMaxBytes);

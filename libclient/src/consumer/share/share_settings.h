@@ -3,6 +3,7 @@
 
 #include <klamm/config.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -28,6 +29,7 @@ struct ShareSettings {
   bool isExplicit = false;  ///< share.acknowledgement.mode
   AcquireMode acquireMode = AcquireMode::Unset;
   bool checkCrcs = true;
+  std::size_t decompressionLimit = 0;
   std::int32_t maxPollRecords = 0;
   std::int32_t fetchMinBytes = 0;
   std::int32_t fetchMaxBytes = 0;

@@ -130,6 +130,7 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
   settings.fetch.maxWait = config.get(key::fetchMaxWaitMs, kConsumer);
   settings.fetch.checkCrcs = config.get(key::checkCrcs, kConsumer);
   settings.fetch.readCommitted = config.get(key::isolationLevel, kConsumer) == "read_committed";
+  problems.take(decompressionLimitOf(config), settings.fetch.decompressionLimit);
   settings.fetch.retryBackoff = settings.group.retryBackoff;
   settings.fetch.metadataMaxAge = settings.client.metadataMaxAge;
   settings.autoCommit = config.get(key::enableAutoCommit, kConsumer);

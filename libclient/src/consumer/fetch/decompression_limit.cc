@@ -1,0 +1,34 @@
+#include "consumer/fetch/decompression_limit.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "base/text.h"
+
+namespace klamm::consumer {
+namespace {
+
+constexpr const char* kLimitKey = "receive.message.max.bytes";
+
+}  // namespace
+
+Result<std::size_t> decompressionLimitOf(const Config& config) {
+  const std::string value = config.find(kLimitKey).value_or("");
+  if (value.empty()) return kMaxDecompressedBatch;
+
+  const auto bytes = parseDecimal<std::int32_t>(trimmed(value));
+  if (!bytes || *bytes < 0)
+    return fail(ErrorCode::InvalidClientConfig,
+                fmt::format("{} must be an integer from 0 to {}", kLimitKey, INT32_MAX));
+  return std::max(static_cast<std::size_t>(*bytes), kMaxDecompressedBatch);
+}
+
+Error withLimitAdvice(const Error& error) {
+  if (error.code() != ErrorCode::MessageTooLarge) return error;
+  return {error.code(), fmt::format("{}, a limit that {} can raise", error.context(), kLimitKey)};
+}
+
+}  // namespace klamm::consumer
