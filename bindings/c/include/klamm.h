@@ -342,7 +342,8 @@ typedef struct klamm_consumer_record {
 } klamm_consumer_record_t;
 
 /* Called from klamm_consumer_poll(), _unsubscribe() and _close(), on the calling thread. The callback may use the
- * consumer to read positions, seek and commit.
+ * consumer to read positions, seek and commit. If such a call returns KLAMM_WAKEUP, so does the poll. An interrupted
+ * on_partitions_assigned then runs again in the next poll, before its partitions are read.
  *
  * An eager member gives up all of its partitions before each rebalance. With a cooperative assignor or with
  * group.protocol=consumer, `partitions` has only those that move, and klamm_consumer_assignment() gets all of them. So

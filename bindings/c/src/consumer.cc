@@ -42,7 +42,10 @@ class CListener final : public RebalanceListener {
     if (function == nullptr) return;
     const auto list = c::listOf(partitions);
     const c::CallbackScope scope(consumer_);
+    const std::uint64_t interruptedCalls = consumer_.interruptedCalls;
     function(&consumer_, list.get(), functions_.user);
+    // A C function cannot throw. Its call would otherwise use up the wakeup, and the poll would go on without its seek.
+    if (consumer_.interruptedCalls != interruptedCalls) throwError(ErrorCode::Wakeup);
   }
 
   klamm_consumer& consumer_;

@@ -3,6 +3,7 @@
 #include <klamm.h>
 #include <klamm/detail/consumer_backend.h>
 
+#include <cstdint>
 #include <memory>
 
 #include "base/logging.h"
@@ -14,7 +15,8 @@
 
 /// Implements klamm_consumer_t. Threading: as ConsumerBackend.
 struct klamm_consumer : klamm::c::Handle<klamm::c::HandleKind::Consumer> {
-  int callbackDepth = 0;  // used only by the calling thread
+  int callbackDepth = 0;               // used only by the calling thread
+  std::uint64_t interruptedCalls = 0;  // counts the results KLAMM_WAKEUP, on that thread too
   klamm::Log log = {};
   std::unique_ptr<klamm::detail::ConsumerBackend> backend = {};
 };

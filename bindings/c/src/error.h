@@ -62,11 +62,15 @@ template <class Body>
 /// Like the overload above, but validates a handle first.
 template <class T, class Body>
 [[nodiscard]] std::int32_t guarded(T* handle, klamm_error_t** out, Body&& body) {
-  return guarded(out, [&]() -> Error {
+  const std::int32_t code = guarded(out, [&]() -> Error {
     if (!isA(handle))
       return illegalArgument(handle == nullptr ? "the handle is NULL" : "the handle has the wrong type or was freed");
     return body();
   });
+  if constexpr (requires { ++handle->interruptedCalls; }) {
+    if (code == KLAMM_WAKEUP) ++handle->interruptedCalls;
+  }
+  return code;
 }
 
 }  // namespace klamm::c

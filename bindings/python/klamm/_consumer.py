@@ -92,7 +92,8 @@ class ConsumerBackend(Backend):
         """Joins the group for these topics, or all whose full name matches `pattern` (RE2), like Java's subscribe().
 
         The listeners get the partitions that move, and may seek and commit. They run during a poll, unsubscribe() or
-        close(), which raises their exceptions. on_partitions_lost defaults to on_partitions_revoked.
+        close(), which raises their exceptions. on_partitions_lost defaults to on_partitions_revoked. If WakeupError ends
+        on_partitions_assigned, the next poll calls it again.
         In klamm.aio they may be coroutines, and a poll waits for them even after its timeout.
 
         Raises KafkaError without group.id, and IllegalStateError after assign() or the other kind of subscription.
@@ -148,6 +149,7 @@ class ConsumerBackend(Backend):
     def _change_assignment(self, function: Callable[..., None], *arguments: object) -> None:
         self._change(function, *arguments)
         self._listeners.functions = {}
+        self._listeners.interrupted = []
         self._listeners.raise_exception()
 
     def subscription(self) -> list[str]:
@@ -273,7 +275,8 @@ class ConsumerBackend(Backend):
         if not self._listeners.is_caller():
             self.reader.raise_for_cancelled_poll()
         self.reader.finish(checked)
-        if checked is None and self.cursor.taken:
+        # After on_partitions_assigned has returned a coroutine, the library's default would leave out its partitions.
+        if checked is None and (self.cursor.taken or self._listeners.is_caller()):
             checked = self.reader.positions()
         return None if checked is None else partition_list(checked)
 

@@ -18,6 +18,7 @@ class Listeners:
         self.functions: dict[str, Listener | None] = {}
         self.task: asyncio.Task[None] | None = None
         self.events = 0  # counts the calls from the library
+        self.interrupted: list[TopicPartition] = []  # those of an on_partitions_assigned that a wakeup has ended
         self._backend = backend
         self._is_calling = False
         self._raised: list[BaseException] = []
@@ -73,6 +74,10 @@ class Listeners:
         try:
             self._is_calling = True
             result = listener(partitions)
+        except errors.WakeupError:
+            if name == "on_partitions_assigned":
+                self.interrupted += partitions
+            raise
         finally:
             self._is_calling = outer
         if inspect.isawaitable(result):

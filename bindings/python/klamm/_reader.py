@@ -80,8 +80,10 @@ class Reader:
 
     def positions(self) -> Positions:
         """Returns the offsets after the records that were handed out."""
-        rows = _library.rows(c.consumer_positions, self._backend.handle)
-        return _library.offsets_in(rows) | first_offsets(self.cursor.taken)
+        offsets = _library.offsets_in(_library.rows(c.consumer_positions, self._backend.handle))
+        for partition in self.listeners.interrupted:  # its seek is still to come
+            offsets.pop(partition, None)
+        return offsets | first_offsets(self.cursor.taken)
 
     def finish(self, offsets: Positions | None = None) -> None:
         """Finishes all records, or those before an explicit commit, so that no later commit goes back to them."""
@@ -119,9 +121,12 @@ class Reader:
         """Works like rewind(), but also undoes a seek or a reset that came after the unfinished records."""
         self.cursor.is_ready = False
         self.put_back()
-        assigned = set(_library.partitions_in(_library.rows(c.consumer_assignment, self._backend.handle)))
+        assigned = self._assigned()
         self._seek({key: at for key, at in first_offsets(self.cursor.unfinished).items() if key in assigned})
         self.finish()
+
+    def _assigned(self) -> set[TopicPartition]:
+        return set(_library.partitions_in(_library.rows(c.consumer_assignment, self._backend.handle)))
 
     def _seek(self, offsets: Positions) -> None:
         if offsets:
@@ -136,6 +141,12 @@ class Reader:
         if self.is_woken():
             self.cursor.is_interrupted = False
             raise errors.WakeupError("wakeup() interrupted the call")
+
+    def _repeat_interrupted_listener(self) -> None:
+        """Its partitions would otherwise be read without its seek."""
+        interrupted, self.listeners.interrupted = self.listeners.interrupted, []
+        if partitions := sorted(self._assigned().intersection(interrupted)):
+            self.listeners.notify("on_partitions_assigned", partitions, may_extend=False)
 
     def run_events(self, handle: _library.Handle) -> None:
         mailbox = self._backend.driver.mailbox
@@ -243,6 +254,8 @@ class Reader:
         backend, listeners = self._backend, self.listeners
         self.raise_wakeup()
         listeners.raise_exception()
+        if listeners.interrupted:
+            self._repeat_interrupted_listener()
         events = None
         # After a listener, the library needs another call before it looks up positions or rejoins.
         while events != listeners.events and listeners.is_idle() and not backend.is_closing:

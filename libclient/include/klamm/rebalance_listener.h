@@ -22,7 +22,8 @@ namespace klamm {
 /// group.protocol=consumer, the lists have only the partitions that move, and assignment() returns all of them. The
 /// assigned list may be empty, and so may an eager member's revoked list.
 ///
-/// An exception from a listener propagates out of the call that ran it. The consumer remains usable.
+/// An exception from a listener propagates out of the call that ran it. The consumer remains usable. If
+/// WakeupException ends onPartitionsAssigned(), the next poll() calls it again before it reads those partitions.
 ///
 /// The consumer's destructor calls the listener too. Declare everything that the listener uses before the consumer, or
 /// call close() while it still exists.

@@ -1,5 +1,7 @@
 // Cooperative rebalances and the application's assignors, through the whole consumer.
 
+#include <klamm/exceptions.h>
+
 #include <stdexcept>
 
 #include "consumer/assignors/built_in.h"
@@ -223,6 +225,38 @@ TEST(CooperativeRebalance, ClosingDuringAJoinReportsThePartitionsAsLost) {
   (void)member.beginRebalance();
   EXPECT_FALSE(member.backend->close(1s));
   EXPECT_EQ(member.listener->lines, Lines{"lost t-0 t-1"});
+}
+
+/// A new member whose listener goes back ten records from the end. A wakeup has interrupted it before its seek.
+struct InterruptedListener : ::testing::Test {
+  InterruptedListener() {
+    fixture.broker.append(kT0, 30);
+    listener->inAssigned = [this] {
+      std::int64_t end = 0;
+      throwIfError(fixture.backend->position(kT0, {}, end));
+      if (listener->lines.size() == 1) fixture.backend->wakeup();
+      OffsetMap committed;
+      throwIfError(fixture.backend->committed({kT0}, {}, committed));
+      throwIfError(fixture.backend->seek(kT0, {.offset = end - 10}));
+    };
+    EXPECT_FALSE(fixture.backend->subscribe({"t"}, listener));
+    EXPECT_THROW((void)fixture.poll(), WakeupException);
+  }
+  std::shared_ptr<Listener> listener = std::make_shared<Listener>();
+  ConsumerFixture fixture;
+};
+
+TEST_F(InterruptedListener, RunsAgainInTheNextPoll) {
+  EXPECT_EQ(fixture.poll().size(), 10U);
+  EXPECT_EQ(listener->lines, (Lines{"assigned t-0", "assigned t-0"}));
+  EXPECT_FALSE(fixture.backend->close(1s));
+  EXPECT_EQ(fixture.broker.committed[kT0].offset, 30);
+}
+
+TEST_F(InterruptedListener, KeepsItsPartitionsOutOfTheLastCommits) {
+  EXPECT_FALSE(fixture.backend->commitSync(std::nullopt, {}));
+  EXPECT_FALSE(fixture.backend->close(1s));
+  EXPECT_TRUE(fixture.broker.commits.empty());
 }
 
 TEST(PatternSubscription, JoinsOnlyOnceTheMetadataHasAllTopics) {

@@ -138,7 +138,7 @@ void CloseSequence::startFinalCommit() {
     const MutexLock lock(shared_.mutex);
     // A member without a valid generation cannot commit.
     if (shared_.subscriptions.isByGroup() && shared_.groupMetadata.generationId < 0) return;
-    offsets = shared_.subscriptions.allConsumed();
+    offsets = reconciler_.offsetsToCommit(shared_);
   }
   if (!offsets.empty())
     request_ = commits_.startAwaited({.offsets = std::move(offsets), .deadline = requestDeadline()});

@@ -488,6 +488,7 @@ Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
     if (link_.isRunDue()) link_.postRun();
     return {};
   }
+  reconciler_.confirmPositions();
   link_.permit(FetchPermission::Records);  // only now, because the listener may have set the positions
   return takeError();
 }
@@ -539,7 +540,7 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (!offsets) {
     unfinished_.finishAll();
     const MutexLock lock(shared_->mutex);
-    offsets = shared_->subscriptions.allConsumed();
+    offsets = reconciler_.offsetsToCommit(*shared_);
   }
   for (const auto& [partition, offset] : *offsets) {
     if (offset.offset < 0)

@@ -1,5 +1,7 @@
 #include "consumer/application/reconciler.h"
 
+#include <klamm/exceptions.h>
+
 #include <optional>
 #include <vector>
 
@@ -75,6 +77,7 @@ bool Reconciler::reconcile(TimePoint now, bool listenerMayContinue) {
     releaseRevoked();
   }
   if (isAt(Step::Assign)) applyAssignment();
+  if (isAt(Step::Report)) reportAssignment(listenerMayContinue);
   if (isAt(Step::Acknowledge) && reportsLoss && listenerMayContinue && !current_.thrown) return false;
   if (!isIdle()) acknowledge();
   return true;
@@ -150,7 +153,6 @@ void Reconciler::releaseRevoked() {
 
 void Reconciler::applyAssignment() {
   const std::optional<GroupAssignment> assignment = current_.event.assignment;
-  const TopicPartitions added = current_.event.added;
   {
     const MutexLock lock(shared_.mutex);
     const bool applies = assignment && !shared_.lossIsUnreported();
@@ -159,17 +161,42 @@ void Reconciler::applyAssignment() {
       membership_.member = assignment->member;
       shared_.subscriptions.assignByGroup(assignment->assigned.partitions, assignment->member.generationId);
     }
-    kStates.move(step_, Step::Acknowledge);
+    kStates.move(step_, applies ? Step::Report : Step::Acknowledge);
     if (!applies) return;
   }
   membership_.hasAssignment = true;
   autoCommit_.start(link_.now());
   if (assignment->assignor)
     callApplication([&] { assignment->assignor->onAssignment(assignment->assigned, assignment->member); });
-  if (const auto listener = listener_) {  // copied, because it may unsubscribe
+}
+
+/// As in Java, the next poll() repeats a call that a wakeup has interrupted. The partitions would otherwise be read
+/// without the listener's seek.
+void Reconciler::reportAssignment(bool listenerMayContinue) {
+  std::exception_ptr wakeup;
+  if (const auto listener = listener_) {  // copied, like the partitions, because it may unsubscribe
+    const TopicPartitions added = current_.event.added;
+    unconfirmed_.insert(unconfirmed_.end(), added.begin(), added.end());
     ++reportedAssignments_;
-    callApplication([&] { listener->onPartitionsAssigned(added); });
+    callApplication([&] {
+      try {
+        listener->onPartitionsAssigned(added);
+        if (!listenerMayContinue) confirmPositions();
+      } catch (const WakeupException&) {
+        wakeup = std::current_exception();
+      }
+    });
   }
+
+  if (wakeup) std::rethrow_exception(wakeup);
+  if (!isIdle()) kStates.move(step_, Step::Acknowledge);
+}
+
+OffsetMap Reconciler::offsetsToCommit(const ConsumerShared& shared) const {
+  OffsetMap offsets = shared.subscriptions.allConsumed();
+  if (step_ == Step::Report && isInApplication_) return offsets;  // the listener itself commits
+  for (const TopicPartition& partition : unconfirmed_) offsets.erase(partition);
+  return offsets;
 }
 
 void Reconciler::acknowledge() {
@@ -287,6 +314,7 @@ void Reconciler::leave(const std::string& reason) {
   if (settings_.group.protocol == GroupProtocol::Consumer) membership_.member = {};
   endEvent();
   extension_.reset();
+  unconfirmed_.clear();
   dueJoin_ = JoinReason::None;
   listener_.reset();
   autoCommit_.stop();

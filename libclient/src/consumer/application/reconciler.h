@@ -23,18 +23,19 @@ enum class JoinReason : std::uint8_t { None, Rejoin, NewSubscription };
 ///     Stop      -> Commit        waits for their automatic commit
 ///     Commit    -> Revoke        tells the listener
 ///     Revoke    -> Release       waits for the listener's RevocationTokens, and drops the partitions
-///     Release   -> Assign        takes the new partitions, and tells the listener
-///     Assign    -> Acknowledge   tells the driver
-///     Lead, Acknowledge                     -> Idle   the event is done
-///     Stop, Commit, Revoke, Release, Assign -> Idle   the application left, or a Lose event replaces this one
+///     Release   -> Assign        takes the new partitions
+///     Assign    -> Report        tells the listener, unless there is no assignment
+///     Assign, Report -> Acknowledge   tells the driver
+///     Lead, Acknowledge                             -> Idle   the event is done
+///     Stop, Commit, Revoke, Release, Assign, Report -> Idle   the application left, or a Lose event replaces this one
 ///
-/// After std::bad_alloc, the next advance() continues with the same step.
+/// After std::bad_alloc, or a wakeup in Step::Report, the next advance() continues with the same step.
 ///
 /// Threading: the application's thread. The listener may call the consumer, and so any of these methods.
 class Reconciler {
  public:
-  enum class Step : std::uint8_t { Idle, Lead, Stop, Commit, Revoke, Release, Assign, Acknowledge };
-  static constexpr StateTable<Step, 8> kStates = {
+  enum class Step : std::uint8_t { Idle, Lead, Stop, Commit, Revoke, Release, Assign, Report, Acknowledge };
+  static constexpr StateTable<Step, 9> kStates = {
       "Reconciler",
       {
           {Step::Idle, "Idle", {Step::Lead, Step::Stop}},
@@ -43,7 +44,8 @@ class Reconciler {
           {Step::Commit, "Commit", {Step::Revoke, Step::Idle}},
           {Step::Revoke, "Revoke", {Step::Release, Step::Idle}},
           {Step::Release, "Release", {Step::Assign, Step::Idle}},
-          {Step::Assign, "Assign", {Step::Acknowledge, Step::Idle}},
+          {Step::Assign, "Assign", {Step::Report, Step::Acknowledge, Step::Idle}},
+          {Step::Report, "Report", {Step::Acknowledge, Step::Idle}},
           {Step::Acknowledge, "Acknowledge", {Step::Idle}},
       },
   };
@@ -73,6 +75,11 @@ class Reconciler {
   [[nodiscard]] bool advance(TimePoint now, bool listenerMayContinue);
   /// Counts the calls of onPartitionsAssigned().
   [[nodiscard]] std::uint64_t reportedAssignments() const noexcept { return reportedAssignments_; }
+  /// Returns the offsets that a commit covers by default. Leaves out new partitions whose listener may have stopped
+  /// before its seek, because committing a position that it has only looked up could skip records.
+  [[nodiscard]] OffsetMap offsetsToCommit(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
+  /// Call it before the new partitions are fetched. Their positions are final then.
+  void confirmPositions() noexcept { unconfirmed_.clear(); }
   [[nodiscard]] bool isIdle() const noexcept { return step_ == Step::Idle; }
   /// Returns true if all partitions are being revoked, or may be by a join that the driver has not seen yet. In any
   /// other rebalance, the partitions that stay keep delivering.
@@ -109,6 +116,7 @@ class Reconciler {
   void revoke();
   void releaseRevoked();
   void applyAssignment();
+  void reportAssignment(bool listenerMayContinue);
   void acknowledge();
   void runAssignor();
   void startJoin();
@@ -128,6 +136,7 @@ class Reconciler {
 
   std::shared_ptr<RebalanceListener> listener_;
   std::uint64_t reportedAssignments_ = 0;
+  TopicPartitions unconfirmed_;  ///< given to an onPartitionsAssigned() that is not known to have finished
   Step step_ = Step::Idle;
   CurrentEvent current_;
   bool isInApplication_ = false;  ///< a listener or assignor is running, so a nested poll() must not start another

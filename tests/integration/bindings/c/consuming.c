@@ -384,6 +384,29 @@ static void* wake(void* consumer) {
   return NULL;
 }
 
+/* A wakeup interrupts its first call. */
+static void look_up_offsets(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* calls) {
+  klamm_partitions_t* offsets = NULL;
+  const int is_first = ++*(int*)calls == 1;
+  if (is_first) klamm_consumer_wakeup(consumer);
+  CHECK(klamm_consumer_committed(consumer, partitions, 10000, &offsets, NULL) == (is_first ? KLAMM_WAKEUP : KLAMM_OK));
+  klamm_partitions_free(offsets);
+}
+
+static void check_wakeup_in_listener(const char* topic) {
+  int calls = 0;
+  const klamm_rebalance_listener_t listener = {
+      .struct_size = sizeof listener, .on_partitions_assigned = look_up_offsets, .user = &calls};
+  klamm_consumer_t* consumer = new_consumer(new_name("group"));
+  klamm_records_t* records = NULL;
+  OK(klamm_consumer_subscribe(consumer, &topic, 1, &listener, &error));
+  FAILS(KLAMM_WAKEUP, klamm_consumer_poll(consumer, 60000, &records, &error));
+  OK(klamm_consumer_poll(consumer, 0, &records, &error));
+  CHECK(calls == 2);
+  klamm_records_free(records);
+  klamm_consumer_free(consumer);
+}
+
 void test_wakeup(void) {
   const char* topic = new_name("silent");
   create_topic(topic, 1);
@@ -401,6 +424,7 @@ void test_wakeup(void) {
   klamm_records_free(records);
   klamm_partitions_free(list);
   klamm_consumer_free(consumer);
+  check_wakeup_in_listener(topic);
 }
 
 static void* poll_until_woken(void* consumer) {

@@ -144,6 +144,28 @@ def test_another_thread_may_only_wake_it(member):
         assert take(consumer, 1) == [1]
 
 
+@pytest.mark.parametrize("polls_again", [True, False])
+def test_a_wakeup_before_the_listeners_seek_skips_no_record(member, committed, polls_again):
+    calls = []
+
+    def go_back(partitions):
+        calls.append(partitions)
+        end = consumer.position(T0)
+        if len(calls) == 1:
+            consumer.wakeup()
+        consumer.committed(partitions)
+        consumer.seek(T0, end - 3)
+
+    with klamm.Consumer(member | {"auto.offset.reset": "latest"}) as consumer:
+        consumer.subscribe(["t"], on_partitions_assigned=go_back, on_partitions_revoked=lambda _: consumer.commit())
+        pytest.raises(errors.WakeupError, consumer.poll, 30)
+        consumer.commit()
+        if polls_again:
+            assert take(consumer, 3) == [7, 8, 9] and calls == [[T0], [T0]]
+    with contextlib.nullcontext() if polls_again else pytest.raises(KeyError):
+        assert committed() == 10
+
+
 def test_errors_name_the_partitions_and_topics_to_recover(member):
     with klamm.Consumer(member | {"auto.offset.reset": "none", "enable.auto.commit": False}) as consumer:
         consumer.assign([T0])
