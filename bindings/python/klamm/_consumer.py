@@ -422,8 +422,9 @@ class ConsumerBackend(Backend):
 
     async def finish(self, timeout: float | None) -> None:
         driver, handle, listeners = self.driver, self.handle, self._listeners
-        deadline = monotonic() + seconds("timeout", timeout, 30)
-        self._close_deadline = deadline
+        limit = seconds("timeout", timeout, 30)
+        deadline = monotonic() + limit
+        self._close_deadline = deadline - min(limit / 3, 2)  # like the library's commits, leaves time for LeaveGroup
         self._drop_records()
         closed = driver.start(c.consumer_close_async, handle, millis("timeout", timeout), self._membership)
         while not closed.is_done() and monotonic() < deadline:

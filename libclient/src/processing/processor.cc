@@ -20,7 +20,7 @@ namespace klamm::processing {
 namespace {
 
 /// The time for the last commit of released partitions, and for leaving the group.
-constexpr Duration kFinalCommitTimeout = std::chrono::seconds(5);
+constexpr Millis kFinalCommitTimeout{5000};
 /// How often to check what wakes no poll: a session that is renewed, or room that becomes free.
 constexpr Duration kCheckInterval = Millis(50);
 constexpr Duration kHandlerCheckInterval = std::chrono::seconds(1);
@@ -52,7 +52,8 @@ Processor::Processor(Settings settings, std::unique_ptr<consumer::NetworkConsume
       log_(client::logOf(settings_.consumer)),
       consumer_(std::move(consumer)),
       producer_(std::move(producer)),
-      dispatcher_(std::make_shared<Dispatcher>(settings_.options, clock_, log_, [this] { wake(); })) {}
+      dispatcher_(std::make_shared<Dispatcher>(settings_.options, clock_, log_, [this] { wake(); })),
+      timeToLeave_(consumer::timeToLeave(consumer_->groupSettings(), {.timeout = kFinalCommitTimeout})) {}
 
 void Processor::operator delete(Processor* processor, std::destroying_delete_t) {
   if (!processor->owningProcess_.isCurrent() || processor->isRunning_) return;
@@ -86,11 +87,12 @@ std::exception_ptr Processor::run(const std::vector<std::string>& topics, const 
     if (error) dispatcher_->abort(exceptionOf(error));
     finish();
   });
-  leaveBy_ = std::min(leaveBy_, clock_.now() + kFinalCommitTimeout);
+  commitBy_ = std::min(commitBy_, clock_.now() + kFinalCommitTimeout - timeToLeave_);
   finalOffsets_.clear();
   dispatcher_->runGuarded([&] { abandon(assigned()); });
   std::exception_ptr failure = dispatcher_->close();
-  dispatcher_->runGuarded([&] { static_cast<void>(consumer_->close(millisUntil(leaveBy_, clock_.now()))); });
+  const TimePoint closeBy = commitBy_ + timeToLeave_;
+  dispatcher_->runGuarded([&] { static_cast<void>(consumer_->close(millisUntil(closeBy, clock_.now()))); });
   if (producer_) dispatcher_->runGuarded([&] { static_cast<void>(producer_->close(Millis(0))); });
   for (Thread& thread : threads_) thread.join();
   return failure;
@@ -253,7 +255,7 @@ TopicPartitions Processor::assigned() {
 }
 
 void Processor::onPartitionsAssigned(const TopicPartitions& partitions) {
-  if (leaveBy_ != TimePoint::max()) return;
+  if (commitBy_ != TimePoint::max()) return;
   std::set<std::string> appeared;
   for (const TopicPartition& partition : partitions) {
     if (missingTopics_.contains(partition.topic)) appeared.insert(partition.topic);
@@ -272,9 +274,9 @@ void Processor::onPartitionsAssigned(const TopicPartitions& partitions) {
 
 void Processor::onPartitionsRevoked(const TopicPartitions& partitions) {
   const Duration limit = settings_.maxPollInterval / 2;
-  if (leaveBy_ == TimePoint::max())
+  if (commitBy_ == TimePoint::max())
     release(partitions, clock_.now() + std::min<Duration>(settings_.options.drainTimeout, limit));
-  const TimePoint deadline = std::min(leaveBy_, clock_.now() + std::min(kFinalCommitTimeout, limit / 2));
+  const TimePoint deadline = std::min(commitBy_, clock_.now() + std::min<Duration>(kFinalCommitTimeout, limit / 2));
   if (const Error error = commitFinalOffsets(deadline))
     log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
   for (const TopicPartition& partition : partitions) finalOffsets_.erase(partition);
@@ -332,12 +334,12 @@ Error Processor::commitFinalOffsets(TimePoint deadline) {
 
 void Processor::finish() {
   release(assigned(), TimePoint::max());
-  leaveBy_ = clock_.now() + kFinalCommitTimeout;
-  Error error = commitFinalOffsets(leaveBy_);
+  commitBy_ = clock_.now() + kFinalCommitTimeout - timeToLeave_;
+  Error error = commitFinalOffsets(commitBy_);
   // A cooperative member keeps its partitions while it rejoins, but can commit only afterwards.
-  while (error.code() == ErrorCode::RebalanceInProgress && clock_.now() < leaveBy_) {
-    error = poll(std::min(leaveBy_, clock_.now() + settings_.retryBackoff));
-    if (!error) error = commitFinalOffsets(leaveBy_);
+  while (error.code() == ErrorCode::RebalanceInProgress && clock_.now() < commitBy_) {
+    error = poll(std::min(commitBy_, clock_.now() + settings_.retryBackoff));
+    if (!error) error = commitFinalOffsets(commitBy_);
   }
   if (error) log_.warn("some finished records will be handled again, because a commit failed: {}", error.message());
 }

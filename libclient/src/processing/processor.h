@@ -87,8 +87,9 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   TimePoint nextCommit_ = {};   ///< TimePoint::max() while a commit is under way
   TimePoint nextRenewal_ = {};  ///< when unchanged offsets are committed again
   bool mayCommitEarly_ = true;
-  OffsetMap finalOffsets_;                ///< of released partitions that this member still owns
-  TimePoint leaveBy_ = TimePoint::max();  ///< set when all partitions are released for a stop
+  OffsetMap finalOffsets_;                 ///< of released partitions that this member still owns
+  TimePoint commitBy_ = TimePoint::max();  ///< set when all partitions are released for a stop
+  const Millis timeToLeave_;               ///< follows commitBy_
 };
 
 }  // namespace klamm::processing

@@ -311,6 +311,28 @@ TEST(Close, CallsBackACommitThatWasNeverSent) {
   EXPECT_EQ(result.code(), ErrorCode::Closed);
 }
 
+TEST(Close, TheLastCommitLeavesTimeForALeaveThatIsDue) {
+  for (const bool isStatic : {false, true}) {
+    ConsumerSettings settings = earliest();
+    if (isStatic) settings.group.instanceId = "one";
+    ConsumerFixture fixture(settings);
+    ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+    (void)fixture.poll();
+    fixture.broker.commitErrors.assign(100, ErrorCode::CoordinatorLoadInProgress);
+
+    bool isClosed = false;
+    ASSERT_FALSE(fixture.backend->closeAsync({.timeout = 6s}, [&](const Error&) { isClosed = true; }));
+    for (Millis passed = 0ms; passed <= 5s && !isClosed; passed += 100ms) {
+      (void)fixture.poll();
+      fixture.advance(100ms);
+    }
+    EXPECT_EQ(fixture.broker.left.has_value(), !isStatic);
+    EXPECT_EQ(isClosed, !isStatic) << "a member that stays should use all the time for its commit";
+    fixture.broker.commitErrors.clear();
+    fixture.clock.advance(1s);
+  }
+}
+
 TEST(WithoutCoordinator, AsyncCommitsFailOnceTheLookupHasFailed) {
   ConsumerFixture fixture(byHand());
   ASSERT_FALSE(fixture.backend->assign({kT0}));

@@ -19,6 +19,14 @@ thread_local bool isExiting = false;  ///< other threads may still end their wor
 
 }  // namespace
 
+Millis timeToLeave(const GroupSettings& group, const CloseOptions& options) noexcept {
+  // During a join, LeaveGroup needs another connection, which takes about nine round trips with TLS and SCRAM.
+  constexpr Millis kLongest{2000};
+  // A static KIP-848 member also sends a last heartbeat, without which its successor is refused.
+  const bool isDue = group.protocol == GroupProtocol::Consumer || group.leavesGroup(options.groupMembershipOperation);
+  return isDue ? std::min(options.timeout / 3, kLongest) : Millis(0);
+}
+
 void CloseSequence::watchExit() noexcept {
   if (isExiting || std::exchange(watchesExit_, true)) return;
   // A handler runs before the destructors of only those static objects that already exist, so each consumer adds one.
@@ -37,7 +45,14 @@ Error CloseSequence::begin(const CloseOptions& options, bool hasUnfinishedRecord
     operation_ = options.groupMembershipOperation;
     link_.ignoreWakeups();  // nothing interrupts close(), or the listeners that it runs
   }
-  deadline_ = std::min(deadline_, after(link_.now(), options.timeout));
+
+  const TimePoint deadline = after(link_.now(), options.timeout);
+  deadline_ = std::min(deadline_, deadline);
+  {
+    const MutexLock lock(shared_.mutex);
+    const Millis reserved = shared_.subscriptions.isByGroup() ? timeToLeave(settings_.group, options) : Millis(0);
+    commitsEndAt_ = std::min(commitsEndAt_, deadline - reserved);
+  }
   if (hasUnfinishedRecords || std::uncaught_exceptions() > exceptionsAtStart_) abandonsRecords_ = true;
   return {};
 }
@@ -84,7 +99,7 @@ TimePoint CloseSequence::dueAt(const ConsumerShared& shared) const {
   const bool isRequesting = request_ && !request_->result;
   if (step_ == Step::AwaitCommit && isRequesting) return requestDeadline() + kResultGracePeriod;
   if (step_ == Step::AwaitToken && !blocks_ && reconciler_.isExtended() && shared.completedCommits.empty())
-    return deadline_;
+    return commitsEndAt_;
   const bool waits = ((step_ == Step::AwaitAllCommits || step_ == Step::Leave) && shared.commitsInFlight > 0) ||
                      (step_ == Step::AwaitLeave && isRequesting);
   return waits ? requestDeadline() : kNow;
@@ -146,7 +161,7 @@ void CloseSequence::startFinalCommit() {
 
 void CloseSequence::awaitToken() {
   restartRequestTimeout();  // for the listener's commits
-  if (blocks_ || !reconciler_.isExtended() || shared_.failed || link_.now() >= deadline_)
+  if (blocks_ || !reconciler_.isExtended() || shared_.failed || link_.now() >= commitsEndAt_)
     kStates.move(step_, Step::Leave);
   else
     commits_.runCallbacksForClose();  // one of them may release the token

@@ -13,6 +13,10 @@
 
 namespace klamm::consumer {
 
+/// Returns the part of a stop's timeout that its commits must leave unused. Without it, a commit that keeps failing
+/// would leave no time to tell the coordinator, and the whole group would wait for this member's session to expire.
+[[nodiscard]] Millis timeToLeave(const GroupSettings& group, const CloseOptions& options) noexcept;
+
 /// Performs every step, even if the deadline has passed, the consumer has failed or a listener throws:
 ///
 ///     Open            -> Commit            begin()
@@ -86,7 +90,9 @@ class CloseSequence {
   [[nodiscard]] bool abandonsRecords() const noexcept { return abandonsRecords_; }
 
  private:
-  [[nodiscard]] TimePoint requestDeadline() const noexcept { return std::min(deadline_, requestsEndAt_); }
+  [[nodiscard]] TimePoint requestDeadline() const noexcept {
+    return std::min(step_ == Step::AwaitLeave ? deadline_ : commitsEndAt_, requestsEndAt_);
+  }
   void restartRequestTimeout() { requestsEndAt_ = link_.now() + settings_.group.requestTimeout; }
   void runStep();
   void startFinalCommit();
@@ -105,6 +111,7 @@ class CloseSequence {
   Step step_ = Step::Open;
   GroupMembershipOperation operation_ = {};
   TimePoint deadline_ = kNever;
+  TimePoint commitsEndAt_ = kNever;  ///< the deadline of all steps before the leave
   TimePoint requestsEndAt_ = kNever;
   bool watchesExit_ = false;
   bool abandonsRecords_ = false;

@@ -73,7 +73,7 @@ void ClassicMembership::acknowledge(std::uint64_t event, TimePoint now) {
 }
 
 void ClassicMembership::leave(const std::string& reason, GroupMembershipOperation operation) {
-  if (leavesGroup(operation) && !memberId_.empty()) sendLeaveGroup(reason);
+  if (settings_.leavesGroup(operation) && !memberId_.empty()) sendLeaveGroup(reason);
   transitionTo(State::Out);
   forgetGeneration();
   failed_ = {};

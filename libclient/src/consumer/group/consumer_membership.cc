@@ -256,7 +256,7 @@ protocol::ConsumerGroupHeartbeatRequest ConsumerMembership::heartbeat() const {
 }
 
 void ConsumerMembership::sendLeave(GroupMembershipOperation operation) {
-  const bool leaves = leavesGroup(operation);
+  const bool leaves = settings_.leavesGroup(operation);
   if (!isKnown_ || (!leaves && !settings_.instanceId)) return;
   leave_ = request(leaves ? kLeavingEpoch : kPausingEpoch);
   isKnown_ = !leaves;

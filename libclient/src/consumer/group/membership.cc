@@ -13,11 +13,6 @@ std::int32_t Membership::millis(Duration duration) {
       std::min<std::int64_t>(std::chrono::duration_cast<Millis>(duration).count(), 0x7FFFFFFF));
 }
 
-bool Membership::leavesGroup(GroupMembershipOperation operation) const noexcept {
-  return operation == GroupMembershipOperation::LeaveGroup ||
-         (operation == GroupMembershipOperation::Default && !settings_.instanceId);
-}
-
 void Membership::onCoordinatorFound(TimePoint now) {
   coordinatorKnown_ = true;
   lastHeard_ = now;

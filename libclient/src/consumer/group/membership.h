@@ -47,6 +47,12 @@ struct GroupSettings {
   Duration requestTimeout = std::chrono::seconds(30);      ///< request.timeout.ms
   Duration retryBackoff = std::chrono::milliseconds(100);  ///< retry.backoff.ms
   Duration retryBackoffMax = std::chrono::seconds(1);      ///< retry.backoff.max.ms
+
+  /// By default, a static member stays in its group when it closes.
+  [[nodiscard]] bool leavesGroup(GroupMembershipOperation operation) const noexcept {
+    return operation == GroupMembershipOperation::LeaveGroup ||
+           (operation == GroupMembershipOperation::Default && !instanceId);
+  }
 };
 
 /// Everything that a member owns after a rebalance.
@@ -174,8 +180,6 @@ class Membership {
     return pattern_ ? pattern_(topic) : topics_.contains(topic);
   }
   [[nodiscard]] static std::int32_t millis(Duration duration);
-  /// Returns true if the coordinator should remove the member at once.
-  [[nodiscard]] bool leavesGroup(GroupMembershipOperation operation) const noexcept;
   /// Queues an event for the application, and returns its id.
   std::uint64_t emit(GroupEvent event);
   /// Queues a Lose event, and sets awaited_ to it.

@@ -136,6 +136,19 @@ TEST_F(ParallelRun, AStopAbandonsAHandlerAfterItsTimeout) {
   EXPECT_EQ(committed(), 1);
 }
 
+/// During a join, the commit cannot succeed, and LeaveGroup needs a new connection.
+TEST_F(ParallelRun, TheLastCommitLeavesTimeToLeaveTheGroup) {
+  config.set("partition.assignment.strategy", "cooperative-sticky").set("heartbeat.interval.ms", 300);
+  Parallel consumer(config.set("connections.max.idle.ms", 1000));
+  consumer.run({"jobs"}, [&](const auto&) {
+    cluster.holdRequests("JoinGroup");
+    cluster.failRequests("Heartbeat", ErrorCode::RebalanceInProgress);
+    cluster.awaitHeld("JoinGroup");
+    consumer.stop();
+  });
+  EXPECT_TRUE(admin.describeConsumerGroups({"g"}).values.at("g").get().members.empty());
+}
+
 TEST_F(ParallelRun, ALossStopsTheHandlerAndItsRecordComesAgain) {
   Parallel consumer(config.set("heartbeat.interval.ms", 50).set("session.timeout.ms", 6000), {.drainTimeout = 1h});
   int calls = 0;
