@@ -242,9 +242,15 @@ void Processor::onCommit(const OffsetMap& stored, const std::vector<Commit::Prog
   KLAMM_CHECK(nextCommit_ == TimePoint::max() && !mayCommitEarly_);  // one commit at a time
   dispatcher_->with([&](Scheduler& scheduler) { scheduler.onCommitted(progress, stored); });
   static_cast<void>(consumer_->releaseResets(stored));  // fails only if the consumer has failed or is closed
-  if (error && !error.retriable() && !isCausedByRebalance(error)) dispatcher_->abort(exceptionOf(error));
+
+  // No record is at risk, so the run goes on, as with a plain consumer's automatic commits. If the member is fenced or
+  // has lost a permission, poll() ends it.
+  const bool isRefused = error && !error.retriable() && !isCausedByRebalance(error);
+  if (isRefused) log_.warn("the automatic commit failed: {}", error.message());
+  Duration pause = error ? settings_.retryBackoff : settings_.commitInterval;
+  if (isRefused) pause = std::max<Duration>(pause, settings_.commitInterval);
   mayCommitEarly_ = !error;
-  nextCommit_ = clock_.now() + (error ? settings_.retryBackoff : settings_.commitInterval);
+  nextCommit_ = clock_.now() + pause;
   consumer_->wakeup();  // poll() needs a new timeout
 }
 

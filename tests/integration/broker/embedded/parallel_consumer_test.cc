@@ -136,6 +136,18 @@ TEST_F(ParallelRun, AStopAbandonsAHandlerAfterItsTimeout) {
   EXPECT_EQ(committed(), 1);
 }
 
+TEST_F(ParallelRun, ARefusedCommitIsLoggedAndTriedAgain) {
+  std::atomic<int> warnings = 0;
+  config.setLogger(
+      [&](LogLevel, std::string_view line) { warnings += line.find("UNKNOWN_SERVER_ERROR") != line.npos; });
+  cluster.failRequests("OffsetCommit", ErrorCode::UnknownServerError);
+  Parallel consumer(config.set("auto.commit.interval.ms", 10));
+  std::jthread running(
+      [&](const std::stop_token& stop) { EXPECT_NO_THROW(consumer.run({"jobs"}, [](const auto&) {}, stop)); });
+  EXPECT_EQ(cluster.awaitCommitted("g", "jobs", 0, 1), 1);
+  EXPECT_EQ(warnings, 1);
+}
+
 /// During a join, the commit cannot succeed, and LeaveGroup needs a new connection.
 TEST_F(ParallelRun, TheLastCommitLeavesTimeToLeaveTheGroup) {
   config.set("partition.assignment.strategy", "cooperative-sticky").set("heartbeat.interval.ms", 300);
