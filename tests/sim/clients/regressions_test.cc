@@ -314,6 +314,46 @@ TEST_F(ClientCases, AConsumerKeepsReadingAfterEachRestartOfItsBroker) {
   });
 }
 
+TEST_F(ClientCases, AMemberKeepsItsPartitionsWhenALoadBalancerForgetsItsConnections) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 3);
+  play([&] {
+    TextConsumer consumer(readerConfig({{"group.id", "g"}}));
+    int losses = 0;
+    consumer.subscribe({"t"}, {.onPartitionsLost = [&](const auto&) { ++losses; }});
+    readFor(consumer, 5s);
+
+    cluster_->broker(1).link().forgetAll(/*staysSilent=*/true);
+    fill("t");
+    EXPECT_EQ(readFor(consumer, 35s).size(), 3U);
+    readFor(consumer, 1min);
+    EXPECT_EQ(losses, 0);
+    consumer.close();
+  });
+}
+
+TEST_F(ClientCases, AFailoverDoesNotWaitOnIdleConnectionsThatANatHasForgotten) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig());
+    consumer.assign({{"t", 0}});
+    for (int moves = 0; moves < 6; ++moves) {  // leaves connections to the other brokers
+      cluster_->moveLeader("t", 0);
+      readFor(consumer, 2s);
+    }
+    readFor(consumer, 15s);
+
+    const int leader = leaderOf("t");
+    for (int id = 1; id <= 3; ++id) {
+      if (id != leader) cluster_->broker(id).link().forgetAll(/*staysSilent=*/true);
+    }
+    cluster_->crash(leader);
+    fill("t");
+    EXPECT_EQ(readFor(consumer, 5s).size(), 1U);
+  });
+}
+
 TEST_F(ClientCases, ProducerReconnectsAfterAnyAllocationFailure) {
   start();
   cluster_->createTopic("t", 1);

@@ -122,7 +122,7 @@ void LinkConnection::transmit() {
 void LinkConnection::deliver(Buffer frame) {
   link_.pass(arrival(lastToServer_), [self = self(), bytes = std::move(frame)] {
     if (self->isForgotten_) {
-      self->reset("Connection reset by peer");  // another process listens there now
+      if (!self->staysSilent_) self->reset("Connection reset by peer");  // another process listens there now
       return;
     }
     if (bytes.size() > self->link_.maxRequest_) {

@@ -28,8 +28,11 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
         sendBuffer_(sendBuffer < 0 ? Link::kUnlimited : static_cast<std::size_t>(sendBuffer)) {}
 
   void connect(TimePoint deadline);
-  /// Drops all further frames in both directions.
-  void forget() noexcept { isForgotten_ = true; }
+  /// Drops all further frames in both directions. Unless it `staysSilent`, the next request gets a reset.
+  void forget(bool staysSilent) noexcept {
+    isForgotten_ = true;
+    staysSilent_ = staysSilent;
+  }
   void close(Error reason) override;
   [[nodiscard]] std::size_t queuedBytes() const override;
 
@@ -68,6 +71,7 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   TimePoint lastToClient_ = {};
   bool open_ = false;
   bool isForgotten_ = false;
+  bool staysSilent_ = false;
   bool isReset_ = false;
 };
 

@@ -64,9 +64,9 @@ void Link::resetAll(const std::string& why) {
   }
 }
 
-void Link::forgetAll() {
+void Link::forgetAll(bool staysSilent) {
   for (const auto& weak : std::exchange(connections_, {})) {
-    if (const auto connection = weak.lock()) connection->forget();
+    if (const auto connection = weak.lock()) connection->forget(staysSilent);
   }
 }
 

@@ -60,8 +60,9 @@ class Link {
   /// Resets all connections, and ends new ones with `code` before they open, until it is called with None.
   void failHandshakes(ErrorCode code);
   void resetAll(const std::string& why);
-  /// Silently drops all current connections, as after a power loss.
-  void forgetAll();
+  /// Silently drops all current connections, as after a power loss. With `staysSilent`, a NAT has forgotten them, and
+  /// not even a later request gets a reset.
+  void forgetAll(bool staysSilent = false);
 
   void logEvent(const std::string& what) { scheduler_.trace().logEvent("{} {}", name_, what); }
 

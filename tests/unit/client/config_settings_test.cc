@@ -13,6 +13,7 @@
 #include "base/time_limit.h"
 #include "client/config/client_config.h"
 #include "client/config/config_table.h"
+#include "consumer/share/share_settings.h"
 #include "consumer/state/settings.h"
 #include "net/tls/settings.h"
 #include "producer/settings.h"
@@ -375,6 +376,20 @@ TEST(Wiring, MaximumDurationMeansNoLimit) {
       << "adding several such durations should not overflow";
   EXPECT_EQ(after(TimePoint(), Millis::max()), TimePoint(kNoLimit));
   EXPECT_EQ(after(TimePoint(), Millis::min()), TimePoint(-kNoLimit));
+}
+
+TEST(ClientSettings, OnlyConsumersCloseIdleConnectionsEarlyUnlessTheLimitIsSet) {
+  Config config{{"bootstrap.servers", "a:1"}, {"group.id", "g"}, {"request.timeout.ms", 4000}};
+  const auto settingsOf = [&](ClientKind kind) { return client::clientSettings(config, kind, "").value(); };
+  EXPECT_EQ(settingsOf(ClientKind::Consumer).generalMaxIdle, Millis(2000));
+  EXPECT_FALSE(settingsOf(ClientKind::Producer).generalMaxIdle);
+
+  const client::ClientSettings share = consumer::ShareSettings::from(config).value().client;
+  EXPECT_EQ(share.generalMaxIdle, Millis(2000));
+  EXPECT_FALSE(share.fetchMaxIdle);
+
+  config.set("connections.max.idle.ms", 540'000);
+  EXPECT_FALSE(settingsOf(ClientKind::Consumer).generalMaxIdle);
 }
 
 TEST(ClientSettings, AnAdminsDefaultTimeoutIsAtLeastItsRequestTimeout) {

@@ -79,6 +79,16 @@ void reconcileBackoffs(const Config& config, ClientSettings& settings) {
     log.warn("socket.connection.setup.timeout.ms is lowered to socket.connection.setup.timeout.max.ms");
 }
 
+/// A NAT or load balancer forgets connections without telling anyone, and each then costs a request timeout when it is
+/// next used. A consumer needs its idle connections just when it recovers, so its session would expire meanwhile.
+void closeIdleConnectionsEarly(ClientSettings& settings) {
+  constexpr Duration kShortly = std::chrono::seconds(10);
+  // It must be gone by the time that a heartbeat or fetch times out, because the lookups that follow use it.
+  settings.generalMaxIdle = std::min(kShortly, settings.requestTimeout / 2);
+  settings.fetchMaxIdle = kShortly;
+  settings.coordinatorMaxIdle = std::chrono::minutes(1);  // longer than the pause between heartbeats
+}
+
 }  // namespace
 
 MetricsWindow metricsWindow(const Config& config, ClientKind client) {
@@ -107,6 +117,8 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.connectionSetupTimeoutMax = config.get(key::socketConnectionSetupTimeoutMaxMs, client);
   reconcileBackoffs(config, settings);
   settings.connectionsMaxIdle = config.get(key::connectionsMaxIdleMs, client);
+  if (client == ClientKind::Consumer && !config.has(key::connectionsMaxIdleMs.name))
+    closeIdleConnectionsEarly(settings);
   settings.metricsWindow = metricsWindow(config, client);
   settings.metadataMaxAge = config.get(key::metadataMaxAgeMs, client);
   settings.rebootstrapTrigger = config.get(key::metadataRecoveryRebootstrapTriggerMs, client);

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,6 +56,10 @@ struct ClientSettings {
   /// See net::SocketOptions. Avoids BBR, which is the default on some systems and halves loopback throughput.
   std::string loopbackCongestion = "cubic";
   MetricsWindow metricsWindow = {};
+  /// These replace connectionsMaxIdle for one Channel each. A consumer sets them; see clientSettings().
+  std::optional<Duration> generalMaxIdle = {};
+  std::optional<Duration> fetchMaxIdle = {};
+  std::optional<Duration> coordinatorMaxIdle = {};
 };
 
 /// Parses the comma-separated bootstrap.servers. Ignores whitespace, empty items and a scheme ("PLAINTEXT://"). The

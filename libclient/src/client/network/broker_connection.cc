@@ -43,6 +43,13 @@ ConnectionState::Timing timingOf(const ClientSettings& settings) {
           .setup = {settings.connectionSetupTimeout, settings.connectionSetupTimeoutMax}};
 }
 
+Duration maxIdleOf(const ClientSettings& settings, Channel channel) {
+  const std::optional<Duration>& own = channel == Channel::General ? settings.generalMaxIdle
+                                       : channel == Channel::Fetch ? settings.fetchMaxIdle
+                                                                   : settings.coordinatorMaxIdle;
+  return own.value_or(settings.connectionsMaxIdle);
+}
+
 /// Returns the version of ApiVersions to try after the broker has refused `refused`.
 std::int16_t fallbackVersion(const protocol::ApiVersionsResponse& response, std::int16_t refused) noexcept {
   std::int16_t next = 0;
@@ -300,9 +307,9 @@ void BrokerConnection::expireWaitingLocked(TimePoint now, FailedCalls& failedCal
   }
 }
 
-/// Closes the connection if it was idle for connections.max.idle.ms. Returns true if it did.
+/// Closes the connection if it was idle for too long. Returns true if it did.
 bool BrokerConnection::closeIdleLocked(TimePoint now) {
-  const Duration idle = owner_.settings().connectionsMaxIdle;
+  const Duration idle = maxIdleOf(owner_.settings(), channel_);
   if (idle <= Duration::zero() || !state_.isReady() || inFlight_.size() != 0 || !waiting_.empty()) return false;
   if (session_.isLoggingIn() || now - socket_->lastActive() < idle) return false;
   owner_.log().debug("connection to broker closed: idle");
@@ -320,7 +327,7 @@ TimePoint BrokerConnection::earliestWaitingLocked() const {
 TimePoint BrokerConnection::nextWakeLocked() const {
   TimePoint deadline = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
   if (!waiting_.empty()) deadline = std::min(deadline, earliestWaitingLocked());
-  const Duration idle = owner_.settings().connectionsMaxIdle;
+  const Duration idle = maxIdleOf(owner_.settings(), channel_);
   if (session_.isLoggingIn() || awaitsCertificates_) return deadline;
   if (state_.isReady()) {
     const std::size_t limit =
