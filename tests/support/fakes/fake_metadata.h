@@ -28,6 +28,10 @@ class FakeMetadata final : public client::Metadata {
     topics_[name] = std::move(topic);
     publish();
   }
+  void setClusterId(std::string id) {
+    clusterId_ = std::move(id);
+    publish();
+  }
   void setError(const std::string& name, ErrorCode error) {
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = name;
@@ -73,6 +77,7 @@ class FakeMetadata final : public client::Metadata {
   void publish() {
     auto next = std::make_shared<client::ClusterSnapshot>();
     next->version = ++version_;
+    next->clusterId = clusterId_;
     for (const auto& [name, topic] : topics_) {
       next->topics[name] = topic;
       next->namesById[topic->id] = name;
@@ -81,6 +86,7 @@ class FakeMetadata final : public client::Metadata {
     for (const auto& [id, listener] : listeners_) listener(snapshot_);
   }
   std::uint64_t version_ = 0;
+  std::string clusterId_ = "cluster";
   std::uint64_t lastListener_ = 0;
   std::map<std::string, std::shared_ptr<const client::TopicMetadata>> topics_;
   std::map<std::uint64_t, Listener> listeners_;

@@ -357,6 +357,27 @@ TEST_F(IdempotentSender, NoBatchOvertakesARetryInARecreatedTopic) {
   EXPECT_EQ(results, (Strings{"a@0", "b@0", "c@1", "d@2"}));
 }
 
+TEST_F(IdempotentSender, NoBatchCarriesTheOldProducerIdIntoANewCluster) {
+  startIdempotent();
+  send("a");
+  send("b");
+  takeProduceRequest().fail(ErrorCode::NetworkException);
+  TakenRequest onTheWire = takeProduceRequest();
+  metadata.setClusterId("new");
+  respondToProducerId(8000);
+  advance(1s);
+  EXPECT_EQ(pendingRequestCount(), 0U) << "the new cluster may have given the old id to another producer";
+  onTheWire.fail(ErrorCode::NetworkException);
+  advance(1s);
+  for (const std::int32_t sequence : {0, 1}) {
+    TakenRequest retry = takeProduceRequest();
+    EXPECT_EQ(onlyBatchOf(retry).producerId, 8000);
+    EXPECT_EQ(onlyBatchOf(retry).sequence, sequence);
+    respondWithSuccess(std::move(retry), sequence);
+  }
+  EXPECT_EQ(results, (Strings{"a@0", "b@1"}));
+}
+
 TEST_F(IdempotentSender, OtherPartitionSwitchesEpochOnceItsInFlightBatchesComplete) {
   startIdempotent({1, 1});
   send("x", 1);

@@ -156,6 +156,23 @@ TEST_F(Transactions, V2PausesAfterACommitOnceTheBrokerHasHeldTwoTransactions) {
   EXPECT_EQ(respondToEnd(), "v5 to 10: commit epoch 6");
 }
 
+TEST_F(Transactions, ANewClusterEndsTheProducer) {
+  settings.linger = 10s;
+  open(2);
+  send("a");
+  metadata.setClusterId("new");
+  advance(0ms);
+  EXPECT_THAT(results, ElementsAre("a!INVALID_PRODUCER_ID_MAPPING"));
+  EXPECT_TRUE(transactions->call(Call::Commit).fatal());
+  EXPECT_EQ(pendingRequestCount(), 0U);
+}
+
+TEST_F(Transactions, ANewClusterIsHarmlessBeforeTheProducerHasAnId) {
+  create();
+  metadata.setClusterId("new");
+  EXPECT_EQ(call(Call::Init), kPending);
+}
+
 TEST_F(Transactions, V1AddsEachPartitionOncePerTransactionAndKeepsItsSequences) {
   open(1);
   append("a", 0);

@@ -82,7 +82,7 @@ struct BatchQueue {
 ///
 /// Threading: guarded by the sender's lock.
 struct PartitionSequences {
-  ProducerIdentity identity = {};
+  ProducerIdentity identity = {};  ///< invalid until the partition has sequences in the current cluster
   std::int32_t next = 0;
   std::int32_t lastAcked = -1;
   std::int64_t lastAckedOffset = -1;   ///< -1 before the first acknowledgement; the maximum if that had no offset

@@ -32,6 +32,11 @@ bool isOvertaken(const PartitionSequences& partition, const Batch& batch) noexce
   return partition.lastAcked >= 0 && !comesAfter(batch.baseSequence, partition.lastAcked);
 }
 
+/// Returns true if the broker may have the batch, which must then keep its sequence. A new cluster has no batch.
+bool keepsSequence(const PartitionSequences& partition, const Batch& batch) noexcept {
+  return batch.maybeWritten && partition.identity.valid();
+}
+
 }  // namespace
 
 bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
@@ -43,7 +48,7 @@ bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
 bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch& first) const noexcept {
   if (!identity_.valid()) return false;
   if (first.hasSequence()) {
-    if (partition.rewrite && !first.maybeWritten) return false;  // it gets a new sequence first
+    if (partition.rewrite && !keepsSequence(partition, first)) return false;  // it gets a new sequence first
     if (partition.inFlight.empty() || partition.inFlight.front()->baseSequence == first.baseSequence) return true;
     // A retry waits until all earlier batches are answered. A part whose records were never stored is like a new batch.
     if (first.maybeWritten || first.inRetry() || !first.encoded.empty()) return false;
@@ -173,6 +178,11 @@ void IdempotentState::onNewTopic(PartitionSequences& partition) {
   partition.isRecreated = true;
 }
 
+void IdempotentState::onNewCluster(PartitionSequences& partition) {
+  onNewTopic(partition);
+  partition.identity = {};
+}
+
 bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
   if (!part.wholeEnd || hasOpenGap(partition) || partition.isRecreated || part.identity != partition.identity)
     return false;
@@ -248,7 +258,8 @@ void IdempotentState::applyEpochBumps() {
 bool IdempotentState::mayRestart(const PartitionSequences& partition) noexcept {
   const auto& batches = partition.inFlight;
   if (std::any_of(batches.begin(), batches.end(), [](const Batch* batch) { return batch->onWire(); })) return false;
-  return batches.empty() || !batches.front()->maybeWritten;  // if the first is unwritten, so are the rest
+  // If the first is unwritten, so are the rest.
+  return batches.empty() || !keepsSequence(partition, *batches.front());
 }
 
 void IdempotentState::requestBump(PartitionSequences& partition) {

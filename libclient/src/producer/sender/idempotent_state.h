@@ -80,6 +80,9 @@ class IdempotentState {
   /// any first sequence, so the next batch goes alone. Without transactions, the partition also restarts at the next
   /// epoch. Batches that may be written keep their sequences, because a request by name can reach either topic.
   void onNewTopic(PartitionSequences& partition);
+  /// Records that the partition is now in another cluster, which has none of its batches. They all wait for sequences
+  /// under a new producer id, because that cluster may have given the old id to another producer.
+  void onNewCluster(PartitionSequences& partition);
   /// Returns true if OutOfOrderSequenceNumber for this part means that the leader has the whole batch, unless it
   /// has lost records: every earlier sequence was acknowledged, and yet it expects another one.
   [[nodiscard]] static bool isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept;

@@ -472,6 +472,24 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
   completer_.releaseHeld(actions);
 }
 
+/// A new cluster may give our producer id to another producer. Its brokers would then take the batches of one for
+/// duplicates of the other's, and acknowledge them without storing them.
+void Sender::followCluster(const std::string& clusterId) {
+  if (!settings_.idempotent || clusterId.empty() || clusterId == clusterId_) return;
+  const std::string former = std::exchange(clusterId_, clusterId);
+  if (former.empty()) return;
+
+  if (transactions_ != nullptr) {
+    transactions_->onNewCluster();
+    return;
+  }
+  log_.info("the cluster id has changed, so the producer gets a new producer id");
+  idempotence_.setIdentity({});
+  for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    for (PartitionSendState& state : topic->sendStates) idempotence_.onNewCluster(state.sequences);
+  }
+}
+
 // ---- responses ------------------------------------------------------------------------------------------------------
 
 void Sender::onResponse(DrainedRequest& request, const Result<ProduceResponse>& result, SenderActions& actions) {
@@ -793,6 +811,7 @@ std::set<client::NodeId> Sender::nearNodes(const client::ClusterSnapshot& snapsh
 
 void Sender::onMetadata(const client::ClusterSnapshot& snapshot, SenderActions& actions) {
   if (Simulation::current() != nullptr) checkIdleQueues();
+  followCluster(snapshot.clusterId);
   for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     const client::TopicMetadata* known = snapshot.topic(topic->name);
     if (known == nullptr && topic->hasBatches())

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -129,6 +130,7 @@ class Sender {
                                   SenderActions& actions);
   void markSlow(BrokerState& node, bool sent, TimePoint now);
   [[nodiscard]] bool wantsProducerId(TimePoint now, TimePoint& next);
+  void followCluster(const std::string& clusterId);
 
   // These turn responses and timeouts into batch results.
   [[nodiscard]] std::set<client::NodeId> nearNodes(const client::ClusterSnapshot& snapshot) const;
@@ -172,6 +174,7 @@ class Sender {
   BatchSplitter splitter_;
   SendPermit permit_;
   SendMetrics metrics_{settings_.metricsWindow};
+  std::string clusterId_;  ///< empty until a broker has reported one
   bool awaitsProducerId_ = false;
   Error idFailure_;  ///< the last InitProducerId error; cleared on success
   std::int32_t idAttempts_ = 0;

@@ -185,6 +185,12 @@ void TransactionCore::onRecordFailed(const Error& error, bool leavesGap) {
   if (attempt_.request == nullptr || attempt_.request->kind != Kind::Commit) requireAbort(error);
 }
 
+void TransactionCore::onNewCluster() {
+  if (!identity_.valid()) return;
+  failPermanently({ErrorCode::InvalidProducerIdMapping,
+                   "the cluster id has changed, and the new cluster does not know this producer; create a new one"});
+}
+
 void TransactionCore::requireAbort(const Error& cause) {
   if (state_ != State::Open && state_ != State::Committing) return;
   // Do not report the cause's own code. The application could mistake an expired record for a call that timed out and

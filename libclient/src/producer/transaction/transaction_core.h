@@ -138,6 +138,8 @@ class TransactionCore {
   [[nodiscard]] bool addPartition(TopicPartition partition);
   /// Handles the permanent failure of a record. `leavesGap` is true if it had a sequence.
   void onRecordFailed(const Error& error, bool leavesGap);
+  /// Ends a producer that has its id from the former cluster.
+  void onNewCluster();
 
   /// Returns the request to send now, or null. `flushed` is true if the callbacks of all records have run.
   [[nodiscard]] std::shared_ptr<const TransactionRequest> poll(TimePoint now, bool flushed);

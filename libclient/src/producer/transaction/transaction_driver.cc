@@ -215,6 +215,12 @@ bool TransactionDriver::onRecordFailed(const Error& error, bool leavesGap) {
   return core_.state() == TransactionState::Fatal;
 }
 
+void TransactionDriver::onNewCluster() {
+  const MutexLock lock(mutex_);
+  core_.onNewCluster();
+  publish();
+}
+
 void TransactionDriver::failPermanently(const Error& error) {
   const MutexLock lock(mutex_);
   core_.failPermanently(error);

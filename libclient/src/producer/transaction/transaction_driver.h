@@ -18,7 +18,7 @@ namespace klamm::producer {
 /// Runs a TransactionCore. It pauses the accumulator outside transactions, so send() needs no check of its own.
 ///
 /// Threading: any thread. The sender and the queues may hold their locks when they call permit(), addPartition(),
-/// lastFailure(), onProduced() and onRecordFailed(). Only one thread at a time may call drive().
+/// lastFailure(), onProduced(), onRecordFailed() and onNewCluster(). Only one thread at a time may call drive().
 class TransactionDriver {
  public:
   /// `driveSender` must lead to a call of drive(). It runs with no locks held.
@@ -53,6 +53,7 @@ class TransactionDriver {
   [[nodiscard]] bool addPartition(TopicPartition partition);
   /// Returns true if the producer is no longer usable.
   bool onRecordFailed(const Error& error, bool leavesGap);
+  void onNewCluster();
   void failPermanently(const Error& error);
 
  private:
