@@ -298,6 +298,7 @@ Status Broker::run(const std::string& voters) {
                    .brokerSasl = brokerSasl.value_or(nullptr),
                    .certificates = &components.certificates,
                    .clusterId = options_.clusterId,
+                   .isTemporary = !options_.durable,
                    .aclsLoaded = [this] { acceptOnControllerListeners(); },
                    .caughtUp = [this] { acceptOn(*components_->server); },
                    .live = [this] { setLive(); },

@@ -30,7 +30,7 @@ struct BrokerOptions {
   config::BrokerConfig config = {};
   Log log = {};
   bool logRequests = false;
-  /// False turns syncing off, for a directory that is removed at exit.
+  /// False for a directory that is removed at exit. Nothing is synced then, and the producer ids start at random.
   bool durable = true;
   /// Used to format empty data directories. Without it, only a standalone node formats its directories.
   std::string clusterId = {};

@@ -61,6 +61,15 @@ class DirectoryAssigner {
   DirectoryChooser chooser_;
 };
 
+/// Producers can outlive a temporary cluster. If its successor gave their ids to other producers, it would drop records
+/// as duplicates. So such a cluster starts at a random block.
+std::int64_t nextProducerId(const ControlContext& context) {
+  constexpr std::uint64_t kFirstBlocks = 1'000'000;
+  const std::int64_t next = context.image.nextProducerId();
+  if (next > 0 || !context.isTemporary) return next;
+  return static_cast<std::int64_t>(1 + context.random.below(kFirstBlocks)) * kProducerIdBlock;
+}
+
 }  // namespace
 
 std::vector<Uuid> missingDirectories(const image::ClusterImage& image, const BrokerRegistration& broker) {
@@ -108,7 +117,7 @@ ControllerResult<protocol::AllocateProducerIdsResponse> allocateProducerIds(
     const ControlContext& context, const protocol::AllocateProducerIdsRequest& request) {
   ControllerResult<protocol::AllocateProducerIdsResponse> outcome;
   const image::BrokerImage* broker = context.image.broker(request.brokerId);
-  const std::int64_t first = context.image.nextProducerId();
+  const std::int64_t first = nextProducerId(context);
   if (broker == nullptr || broker->epoch != request.brokerEpoch) {
     outcome.response.errorCode = broker == nullptr ? ErrorCode::BrokerIdNotRegistered : ErrorCode::StaleBrokerEpoch;
     return outcome;

@@ -42,6 +42,7 @@ struct ControlContext {
   TimePoint now = {};
   const BrokerSessions* sessions = nullptr;
   std::int64_t committedEnd = 0;     ///< records from this offset on are not committed yet
+  bool isTemporary = false;          ///< the metadata is removed at exit
   MutationQuota mutationQuota = {};  ///< empty if there is no limit
 };
 

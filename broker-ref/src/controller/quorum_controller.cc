@@ -43,7 +43,8 @@ ControlContext QuorumController::context() const {
           .quorum = &raft_.core(),
           .now = options_.clock->now(),
           .sessions = &sessions_,
-          .committedEnd = images_.committedEnd()};
+          .committedEnd = images_.committedEnd(),
+          .isTemporary = options_.isTemporary};
 }
 
 // --- startup and leadership ------------------------------------------------------------------------------------------

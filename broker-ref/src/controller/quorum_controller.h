@@ -36,6 +36,7 @@ class QuorumController final : public ControllerClient {
     Random* random = nullptr;
     Log log = {};
     TimeSlicer* slicer = nullptr;  ///< splits up large changes; if null, each change runs in one go
+    bool isTemporary = false;      ///< the metadata is removed at exit
   };
 
   QuorumController(const Options& options, raft::MetadataLog& metadata, raft::RaftDriver& raft);

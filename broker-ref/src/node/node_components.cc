@@ -133,7 +133,8 @@ Status NodeComponents::openQuorum() {
                                             .clock = &options.loop.clock(),
                                             .random = &options.random,
                                             .log = options.log,
-                                            .slicer = &slicer},
+                                            .slicer = &slicer,
+                                            .isTemporary = options.isTemporary},
       *metadata, *raft);
   controller->setIncarnation(incarnation);
   snapshots = std::make_unique<SnapshotScheduler>(options.config, *controller, *metadata, options.loop);

@@ -104,6 +104,17 @@ TEST_F(EmbeddedTest, SyncsPersistentDirectoriesButNotTemporaryOnes) {
   EXPECT_GT(syncs, 0);
 }
 
+TEST_F(EmbeddedTest, OnlyATemporaryClusterStartsItsProducerIdsAtRandom) {
+  const auto firstProducerId = [](EmbeddedOptions options) {
+    const Embedded broker = Embedded::start(std::move(options));
+    Producer<std::string, std::string> producer(Config{{"bootstrap.servers", broker.bootstrapServers()}});
+    producer.send({.topic = "t", .value = "v"}).get();
+    return admin(broker).describeProducers({{"t", 0}}).values.at({"t", 0}).get().at(0).producerId;
+  };
+  EXPECT_NE(firstProducerId({}), firstProducerId({}));
+  EXPECT_EQ(firstProducerId({.dataDirectory = directory_}), 0);
+}
+
 TEST_F(EmbeddedTest, RejectsInvalidClusterOptions) {
   EXPECT_NE(refusal({.nodes = 10}).find("10 nodes"), std::string::npos);
   EXPECT_NE(refusal({.nodes = 0}), "started");
