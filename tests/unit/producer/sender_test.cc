@@ -674,6 +674,19 @@ TEST_F(Sender, ABrokerThatRefusesConnectionsIsAvoidedOnlyWithAdaptivePartitionin
   }
 }
 
+TEST_F(Sender, RecordsWithoutAKeyLeaveABrokerAfterTheAvailabilityTimeout) {
+  settings.availabilityTimeout = 1s;
+  startPlain({1, 2});
+  append("a", /*partition=*/-1);
+  const std::int32_t first = lastAppended.queue->partition;
+  network.setReady(first + 1, /*ready=*/false);
+  sender->drive();
+  advance(2s);
+  network.disconnect(first + 1, client::Channel::General, ErrorCode::NetworkException);
+  append("b", /*partition=*/-1);
+  EXPECT_NE(lastAppended.queue->partition, first);
+}
+
 TEST_F(Sender, ANewLeaderEndsABackoffThatHasBegun) {
   startPlain({1});
   send("a");

@@ -134,6 +134,17 @@ TEST_F(Partitioning, OmitsPartitionsWithoutALeader) {
   }
 }
 
+TEST_F(Partitioning, LeavesItsPartitionAsSoonAsThatLosesItsLeader) {
+  std::vector<client::NodeId> leaders{1, 2, 3};
+  setLeaders(leaders);
+  const std::int32_t first = appendSticky(10);
+  setLeaders(leaders);
+  EXPECT_EQ(appendSticky(10), first);
+  leaders[static_cast<std::size_t>(first)] = -1;
+  setLeaders(leaders);
+  EXPECT_NE(appendSticky(10), first);
+}
+
 TEST_F(Partitioning, TakesAnyPartitionWhenNoneHasALeader) {
   setLeaders({-1, -1});
   EXPECT_GE(appendSticky(10), 0);

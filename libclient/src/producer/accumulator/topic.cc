@@ -26,6 +26,7 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
     state.leaderEpoch = partition.leaderEpoch;
     queue.hints.hasLeader.store(partition.leader >= 0, std::memory_order_relaxed);
     queue.hints.isNear.store(nearNodes.contains(partition.leader), std::memory_order_relaxed);
+    if (partition.leader < 0) unstick(queue.partition);
     allLed = allLed && partition.leader >= 0;
     anyNear = anyNear || nearNodes.contains(partition.leader);
   }

@@ -131,6 +131,9 @@ struct Topic {
              const std::set<client::NodeId>& nearNodes = {});
   /// Clears `currentTable`. The batches keep their partitions. Requires the sender's lock and the I/O thread.
   void withdraw(std::uint64_t version, bool forgetsLeaders) noexcept;
+  /// Makes the next record without a key choose a partition again, if it would go to this one. A slow producer would
+  /// otherwise stay on an unusable partition until batch.size bytes have failed there. Any thread may call it.
+  void unstick(std::int32_t partition) noexcept { sticky.compare_exchange_strong(partition, -1); }
 };
 
 /// Every topic that was ever sent to. Topics and queues live as long as the producer.

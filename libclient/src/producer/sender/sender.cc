@@ -290,7 +290,10 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
 void Sender::markSlow(BrokerState& node, bool sent, TimePoint now) {
   if (settings_.availabilityTimeout == Duration::zero() || !settings_.adaptivePartitioning) return;
   const bool slow = !sent && now - node.lastDrained > settings_.availabilityTimeout;
-  for (BatchQueue* queue : node.ready) queue->hints.slow.store(slow, std::memory_order_relaxed);
+  for (BatchQueue* queue : node.ready) {
+    queue->hints.slow.store(slow, std::memory_order_relaxed);
+    if (slow) queue->topic.unstick(queue->partition);
+  }
 }
 
 std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint now, TimePoint& next) {
