@@ -19,6 +19,9 @@ constexpr ClientKind kProducer = ClientKind::Producer;
 constexpr std::size_t kMaxInFlightWithIdempotence = 5;
 /// Requests queue on a connection that cannot write, and would fail if they filled its queue.
 constexpr std::int32_t kMaxInFlight = 1000;
+/// Below the default max.message.bytes of every Kafka release. Also below the 1,046,528 bytes above which a request
+/// makes Azure Event Hubs close the connection; the default max.request.size is not.
+constexpr std::size_t kGrowthLimit = 1'000'000;
 
 /// A setting that conflicts with idempotence.
 struct Conflict {
@@ -142,9 +145,12 @@ compress::Compression compressionOf(const Config& config) {
 }  // namespace
 
 std::size_t ProducerSettings::maxBatchSize() const noexcept {
-  constexpr std::size_t usualLimit = 1'000'000;  // below the default max.message.bytes of every Kafka release
   if (!growsBatches() || maxRequestSize < batchSize + kRequestOverhead) return batchSize;
-  return std::min(usualLimit, maxRequestSize - kRequestOverhead);
+  return std::min(kGrowthLimit, maxRequestSize - kRequestOverhead);
+}
+
+std::size_t ProducerSettings::maxGrownRequestSize() const noexcept {
+  return adaptsRequestSize ? kGrowthLimit : maxRequestSize;
 }
 
 Result<ProducerSettings> producerSettings(const Config& config, const Log& log) {
@@ -165,6 +171,7 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
   settings.retryBackoff = std::min<Duration>(config.get(key::retryBackoffMs, kProducer), settings.retryBackoffMax);
   settings.retries = config.get(key::retries, kProducer);
   settings.maxRequestSize = static_cast<std::size_t>(config.get(key::maxRequestSize, kProducer));
+  settings.adaptsRequestSize = !config.has(key::maxRequestSize.name);
   settings.maxInFlight =
       static_cast<std::size_t>(std::min(config.get(key::maxInFlightRequestsPerConnection, kProducer), kMaxInFlight));
   settings.acks = config.get(key::acks, kProducer);

@@ -39,6 +39,7 @@ struct ProducerSettings {
   Duration retryBackoffMax = std::chrono::seconds(1);
   std::int32_t retries = 2147483647;
   std::size_t maxRequestSize = std::size_t{1} << 20;
+  bool adaptsRequestSize = false;  ///< max.request.size is not set
   std::size_t maxInFlight = 5;
   Acks acks = Acks::All;
   bool idempotent = true;
@@ -59,6 +60,8 @@ struct ProducerSettings {
   }
   /// Returns the size up to which a batch grows, in bytes before compression.
   [[nodiscard]] std::size_t maxBatchSize() const noexcept;
+  /// Returns the size up to which grown batches fill a request.
+  [[nodiscard]] std::size_t maxGrownRequestSize() const noexcept;
 };
 
 /// Parses the settings and applies Kafka's rules for combinations of keys. Fails with InvalidClientConfig.

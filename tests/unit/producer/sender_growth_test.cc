@@ -198,6 +198,24 @@ TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutIdempotence) {
   EXPECT_EQ(producerSettings(Config().set("max.request.size", "100000"), {})->maxBatchSize(), 99'488U);
 }
 
+TEST_F(Growth, ARequestGrowsPastAMillionBytesOnlyIfMaxRequestSizeIsSet) {
+  for (const bool isSet : {false, true}) {
+    TearDown();
+    settings = *producerSettings(isSet ? Config().set("max.request.size", "1048576") : Config(), {});
+    open(2);
+    fill(5000);
+    sender->drive();
+    serve();
+    fill(505, 0);
+    fill(505, 1);
+    sender->drive();
+    TakenRequest taken = takeProduceRequest();
+    EXPECT_EQ(batchesOf(taken).size(), isSet ? 2U : 1U);
+    stored = sent;
+    respondWithSuccess(std::move(taken));
+  }
+}
+
 TEST_F(Growth, TheAllocationStrategyDecidesHowMuchANewBatchReserves) {
   const auto reserved = [this](const Config& config) {
     settings = *producerSettings(config, {});

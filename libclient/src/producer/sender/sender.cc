@@ -334,7 +334,7 @@ void Sender::fill(DrainedRequest& request, std::span<BatchQueue* const> along, T
   }
   // Growth may make a request larger than batches of batch.size would only if the link has shown that it can carry it.
   const std::size_t grown = kRequestOverhead + std::max(node.limit.allowed(), count * settings_.batchSize);
-  Capacity capacity{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxRequestSize, grown)};
+  Capacity capacity{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxGrownRequestSize(), grown)};
   const Linger linger = accumulator_.skipsLinger() ? Linger::Skip : Linger::Respect;
   // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
   for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
