@@ -38,7 +38,7 @@ class Login : public NetworkClientTest {
     connection.respond(onlyRequest(connection, ApiKey::SaslAuthenticate), response);
   }
   FakeConnection& logIn(const SaslAuthenticateResponse& response = {.sessionLifetimeMs = 10'000}) {
-    FakeConnection& connection = negotiate(versionsOf({{3, 0, 13}, {17, 0, 1}, {18, 0, 4}, {36, 0, 2}}));
+    FakeConnection& connection = negotiate(versionsOf({{3, 0, 13}, {17, 0, 1}, {18, 0, 5}, {36, 0, 2}}));
     finishLogin(connection, response);
     return connection;
   }

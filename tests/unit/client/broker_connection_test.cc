@@ -75,6 +75,36 @@ TEST_F(NetworkClientTest, FallsBackToApiVersionsV4ForKafka43) {
   EXPECT_EQ(ended_, Ended{"a ok"});
 }
 
+TEST_F(NetworkClientTest, AlternatesWithApiVersionsV3WhileThatRequestEndsTheConnection) {
+  client_->setClusterId("cluster");
+  for (const std::int16_t version : {5, 3, 5}) {
+    const auto request = nextNegotiation();
+    EXPECT_EQ(request.version(), version);
+    transport_.last().drop(ErrorCode::NetworkException);
+  }
+  const auto request = nextNegotiation();
+  EXPECT_EQ(request.version(), 3);
+  transport_.last().respond(request, versionsOf({{3, 0, 13}, {18, 0, 3}}));
+  EXPECT_EQ(transport_.last().takeRequest().api->key, protocol::ApiKey::Metadata);
+  transport_.last().drop(ErrorCode::NetworkException);
+  EXPECT_EQ(nextNegotiation().version(), 5);
+}
+
+TEST_F(NetworkClientTest, ARestartedBrokerConfirmsTheClusterAfterApiVersionsV3) {
+  client_->setClusterId("cluster");
+  (void)nextNegotiation();
+  transport_.last().drop(ErrorCode::NetworkException);
+  const auto fallback = nextNegotiation();
+  FakeConnection& connection = transport_.last();
+  const ApiVersionsResponse versions = versionsOf({{3, 0, 13}, {18, 0, 5}});
+  connection.respond(fallback, versions);
+  const auto check = connection.takeRequest();
+  ASSERT_EQ(check.api->key, protocol::ApiKey::ApiVersions);
+  EXPECT_EQ(identityIn(check), "cluster 1");
+  connection.respond(check, versions);
+  EXPECT_EQ(connection.takeRequest().api->key, protocol::ApiKey::Metadata);
+}
+
 TEST_F(NetworkClientTest, SendsExpectedClusterAndNodeIdOnlyToKnownBrokers) {
   send(1, "before the cluster is known");
   EXPECT_EQ(identityOnNextConnect(), "none");

@@ -63,6 +63,13 @@ class NetworkClientTest : public ::testing::Test {
     connection.respond(connection.takeRequest(), versions);
     return connection;
   }
+  /// Makes a call to node 1 after its backoff, opens the new connection, and returns its ApiVersions request.
+  protocol::RequestFrame nextNegotiation() {
+    loop_.advance(std::chrono::seconds(2));
+    send(1, "a");
+    transport_.last().open();
+    return transport_.last().takeRequest();
+  }
 
   std::string identityOnNextConnect();
 

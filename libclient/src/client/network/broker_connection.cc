@@ -30,6 +30,10 @@ constexpr std::size_t kMaxWaitingForCoordinator = 100'000;
 /// A connection attempt that takes longer than this logs a warning, so that users get feedback within a second.
 constexpr Millis kSlowConnect{900};
 
+constexpr std::int16_t kNewestApiVersions = protocol::ApiVersionsRequest::kVersions.last;
+/// librdkafka begins with this version, so every service copes with it.
+constexpr std::int16_t kSafeApiVersions = 3;
+
 Error noResponse() { return {ErrorCode::RequestTimedOut, "no response in time"}; }
 
 Error withLoginAdvice(const Error& reason, const ClientSettings& settings) {
@@ -385,7 +389,14 @@ void BrokerConnection::onOpen(net::Connection& connection) {
         owner_.loop().now() + (owner_.settings().sasl ? setupTimeout_ : owner_.settings().requestTimeout);
     wakeByLocked(negotiationDeadline_);
   }
-  negotiate(protocol::ApiVersionsRequest::kVersions.last);
+
+  // Azure Event Hubs has reset connections at a version that it did not know, instead of refusing it. A restarting
+  // broker resets them too, so the attempts alternate, and a success is not remembered.
+  const bool fallsBack = isNewestUnanswered_;
+  isNewestUnanswered_ = !fallsBack;
+  // The older version cannot name the cluster, and Apache Kafka checks the cluster and node ids only after a login.
+  mustConfirmCluster_ = (fallsBack || owner_.logins() != nullptr) && owner_.clusterToConfirm(node_);
+  negotiate(fallsBack ? kSafeApiVersions : kNewestApiVersions);
 }
 
 void BrokerConnection::negotiate(std::int16_t version) {
@@ -395,7 +406,6 @@ void BrokerConnection::negotiate(std::int16_t version) {
     request.clusterId = *std::move(cluster);
     request.nodeId = node_;
   }
-  confirmsCluster_ = request.clusterId.has_value();
   MutexLock lock(mutex_);
   if (!socket_) return;
   negotiationVersion_ = version;
@@ -413,6 +423,7 @@ void BrokerConnection::negotiate(std::int16_t version) {
 /// A broker that does not support our version returns error 35 in the v0 format. Since Kafka 2.4, it also lists the
 /// ApiVersions versions that it supports (KIP-511).
 void BrokerConnection::onVersions(const Buffer& frame) {
+  isNewestUnanswered_ = false;
   std::int16_t version = 0;
   std::int32_t expectedId = 0;
   std::shared_ptr<net::Connection> socket;
@@ -460,6 +471,19 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   }
   if (owner_.logins() != nullptr && !hasLoggedIn)
     logIn();
+  else
+    confirmClusterOrBecomeReady(socket);
+}
+
+void BrokerConnection::confirmClusterOrBecomeReady(const std::shared_ptr<net::Connection>& socket) {
+  bool canConfirm = false;
+  {
+    MutexLock lock(mutex_);
+    const std::int16_t version = versions_->choose(protocol::ApiKey::ApiVersions).value_or(0);
+    canConfirm = protocol::versions::api_versions_request::kClusterId.contains(version);
+  }
+  if (std::exchange(mustConfirmCluster_, false) && canConfirm)
+    negotiate(kNewestApiVersions);
   else
     becomeReady(socket);
 }
@@ -581,20 +605,14 @@ void BrokerConnection::sendLoginRequest(const std::shared_ptr<net::Connection>& 
 
 void BrokerConnection::onLoginEnded(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime) {
   bool isRenewal = false;
-  std::int16_t version = 0;
   {
     MutexLock lock(mutex_);
     if (!socket || socket != socket_) return;
     isRenewal = state_.isReady();
-    version = negotiationVersion_;
     if (lifetime) session_.completeLogin(*lifetime, clock_.bootTime(), owner_.random());
   }
   if (lifetime) {
-    // Apache Kafka checks the cluster and node ids only after the login.
-    if (confirmsCluster_ && !isRenewal)
-      negotiate(version);
-    else
-      becomeReady(socket);
+    confirmClusterOrBecomeReady(socket);
     return;
   }
   if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();

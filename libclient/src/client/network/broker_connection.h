@@ -102,6 +102,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void startConnecting(FailedCalls& failedCalls);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
+  void confirmClusterOrBecomeReady(const std::shared_ptr<net::Connection>& socket) KLAMM_EXCLUDES(mutex_);
   void becomeReady(const std::shared_ptr<net::Connection>& socket) KLAMM_EXCLUDES(mutex_);
 
   [[nodiscard]] bool mustLogInAgainLocked() const KLAMM_REQUIRES(mutex_);
@@ -150,9 +151,10 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   net::TimerId timer_ = 0;
   std::size_t attempts_ = 0;  ///< since the last response to a call; each starts at the host's next address
   Duration setupTimeout_ = {};
-  bool confirmsCluster_ = false;  ///< the last ApiVersions request named the cluster
-  std::string host_;              ///< of the current socket
-  bool hasResponded_ = false;     ///< the broker has ever responded to more than ApiVersions
+  bool isNewestUnanswered_ = false;  ///< the last connection began with the newest ApiVersions, and got no response
+  bool mustConfirmCluster_ = false;  ///< the first ApiVersions request of this connection does not check the cluster
+  std::string host_;                 ///< of the current socket
+  bool hasResponded_ = false;        ///< the broker has ever responded to more than ApiVersions
 };
 
 }  // namespace klamm::client
