@@ -50,6 +50,23 @@ TEST_F(StallLogTest, DoesNotHideOneErrorBehindAnother) {
                                              ::testing::StartsWith("cannot fetch t-1 for")));
 }
 
+TEST_F(StallLogTest, ANewErrorHasItsOwnAge) {
+  for (int second = 0; second < 40; ++second) failAt(second, 0, ErrorCode::NetworkException);
+  failAt(40, 0, ErrorCode::NotLeaderOrFollower);
+  for (int second = 41; second < 50; ++second) failAt(second, 0, ErrorCode::NotEnoughReplicas);
+  stalls_.succeed(StallLog::Subject("t", 0), at(50));
+  EXPECT_THAT(lines_, ::testing::ElementsAre("cannot fetch t-0 for 5 s: broker 2: why not (NETWORK_EXCEPTION); wait",
+                                             "cannot fetch t-0 for 5 s: broker 2: why not (NOT_ENOUGH_REPLICAS); wait",
+                                             "can fetch t-0 again after 50 s"));
+}
+
+TEST_F(StallLogTest, WarnsEveryMinuteAboutErrorsThatTakeTurns) {
+  for (int second = 0; second < 70; ++second)
+    failAt(second, 0, second % 2 == 0 ? ErrorCode::NetworkException : ErrorCode::NotLeaderOrFollower);
+  EXPECT_THAT(lines_, ::testing::ElementsAre(::testing::StartsWith("cannot fetch t-0 for 5 s"),
+                                             ::testing::StartsWith("cannot fetch t-0 for 65 s")));
+}
+
 TEST_F(StallLogTest, LimitsItsSubjectsAndMakesRoomWhenTheyAreOld) {
   constexpr auto kCount = static_cast<std::int32_t>(StallLog::kMaxSubjects) + 5;
   for (const int second : {0, 4, 5}) {

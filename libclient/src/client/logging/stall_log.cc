@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 #include <new>
 #include <utility>
@@ -78,23 +79,38 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   }
   const bool isNew = at == stalls_.end();
   if (isNew && stalls_.size() >= kMaxSubjects) return;
-  if (isNew)
-    at = stalls_.emplace(Key{std::string(subject.name), subject.partition}, Stall{since, now, details.offset}).first;
+  if (isNew) {
+    const Stall begun{.since = since, .codeSince = since, .offset = details.offset, .code = error.code()};
+    at = stalls_.emplace(Key{std::string(subject.name), subject.partition}, begun).first;
+  }
   isEmpty_.store(false, std::memory_order_relaxed);
   Stall& stall = at->second;
   stall.last = now;
   const bool hasNewError = isNew || stall.code != error.code();
+  if (stall.code != error.code()) stall.codeSince = now;
   stall.code = error.code();
   // A brief wait at an offset is normal.
   if (hasNewError && details.offset < 0 && log_.enabled(LogLevel::Debug))
     log_.debug("cannot {} {} yet: {}", options_.activity, subjectText(subject, -1), stallCause(error, details.node));
-  if (now - stall.since < options_.warnAfter) return;
+
+  const std::optional<TimePoint> start = reportedStart(stall, now);
+  if (!start) return;
   TimePoint& quietUntil = quietUntil_[stall.code];
   if (now < quietUntil) return;
   quietUntil = now + kRepeatInterval;
-  const std::string duration = now > stall.since ? fmt::format(" for {} s", wholeSeconds(now - stall.since)) : "";
+  const std::string duration = now > *start ? fmt::format(" for {} s", wholeSeconds(now - *start)) : "";
   log_.warn("cannot {} {}{}: {}{}{}{}", options_.activity, summarize(stall), duration, stallCause(error, details.node),
             adviceFor(stall.code), options_.advice.empty() ? "" : "; ", options_.advice);
+}
+
+std::optional<TimePoint> StallLog::reportedStart(const Stall& stall, TimePoint now) const {
+  if (now - stall.codeSince >= options_.warnAfter) return stall.codeSince;
+  if (now - stall.since < options_.warnAfter) return std::nullopt;
+
+  // Errors that take turns never get old, so they use the age of the stall. But if that was reported recently, a
+  // warning would blame the whole outage on a brief error at its end.
+  const bool hasWarned = std::ranges::any_of(quietUntil_, [now](const auto& quiet) { return now < quiet.second; });
+  return stall.wasReported && hasWarned ? std::nullopt : std::optional(stall.since);
 }
 
 std::string StallLog::summarize(const Stall& stall) {

@@ -23,6 +23,7 @@ namespace klamm::client {
 ///
 ///     the first failure, or a new error    Debug  cannot fetch t-0 yet: broker 1: ...
 ///     still failing after `warnAfter`      Warn   cannot fetch t-0, t-1, t-2 and 9 more for 5 s: broker 1: ...
+///     a new error has lasted `warnAfter`   Warn   the same, with the age of that error
 ///     every minute, for each error code    Warn   the same
 ///     the last such subject succeeds       Info   can fetch t-0 again after 80 s
 ///
@@ -85,6 +86,7 @@ class StallLog {
   };
   struct Stall {
     TimePoint since = {};
+    TimePoint codeSince = {};  ///< when the current error began
     TimePoint last = {};
     std::int64_t offset = -1;
     ErrorCode code = ErrorCode::None;
@@ -93,6 +95,8 @@ class StallLog {
   using Stalls = std::map<Key, Stall, KeyOrder>;
 
   void note(Subject subject, const Error& error, TimePoint now, const Details& details) KLAMM_REQUIRES(mutex_);
+  /// Returns the start of the time that a warning would report, or nullopt if it is too early for one.
+  [[nodiscard]] std::optional<TimePoint> reportedStart(const Stall& stall, TimePoint now) const KLAMM_REQUIRES(mutex_);
   /// Returns the subjects that share this stall's error, and marks them as reported.
   [[nodiscard]] std::string summarize(const Stall& stall) KLAMM_REQUIRES(mutex_);
   void end(Subject subject, std::optional<TimePoint> recoveredAt) noexcept KLAMM_EXCLUDES(mutex_);
