@@ -77,6 +77,7 @@ class ProducerBackend(Backend):
         self._successors: dict[int, ProducerBackend] = {}
         super().__init__(config, token_callback, blocks)
         self.mailbox = self.driver.mailbox
+        self.reports.logs_failed_records = not self.config.get("transactional.id")  # the commit reports them
         failures = self.reports.failures
         self.mailbox.attach(self.handle.address, failures.current_sender, failures.has_real_threads)
         self.direct_mailbox = self.mailbox if encoder is None and partitioner is None else None

@@ -52,6 +52,7 @@ class FailedFuture(SendFuture):
 class Reports:
     def __init__(self) -> None:
         self.failures = Failures()
+        self.logs_failed_records = True
         self._quiet_until = 0.0
         self._check_at = 0.0
         self.pending_lines: list[tuple[int, str, Exception | None]] = []
@@ -111,9 +112,8 @@ class Reports:
         self.write_lines()
 
     def _add_failure_line(self) -> None:
-        recent = self.failures.since_last_flush()
-        failures = [failed for failed in recent if not isinstance(failed.error, errors.TransactionAbortedError)]
-        if failures and self._may_log():
+        failures = self.failures.since_last_flush()
+        if failures and self.logs_failed_records and self._may_log():
             count = sum(failed.count for failed in failures)
             line = f"a record was not delivered ({count} since the last flush): {failures[-1].error}"
             self.pending_lines.append((logging.ERROR, line, None))

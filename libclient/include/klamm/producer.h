@@ -79,7 +79,7 @@ class Producer {
   Producer& operator=(Producer&& other) noexcept;
 
   /// Queues a record. Calls `callback` once, on the I/O thread, with the result. If it is nullptr, the producer
-  /// logs the first such record that fails.
+  /// logs the first such record that fails outside a transaction.
   ///
   /// Blocks for up to max.block.ms if the topic's metadata is missing or buffer.memory is full. If that wait fails or
   /// the record is too large, the callback runs immediately on this thread. Such errors include RequestTimedOut,

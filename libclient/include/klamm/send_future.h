@@ -20,7 +20,7 @@ class Producer;
 /// - If linger.ms is not set, a thread that blocks here ends the lingering of the record's batch. Threads that wait at
 ///   the same time still share requests.
 /// - If the record fails and you destroy the future without calling get(), the producer logs the failure, at most one
-///   line in 10 seconds. A record that an aborted transaction drops is not logged.
+///   line in 10 seconds. A record of a transaction is not logged, because its failure fails the commit.
 ///
 /// A future may outlive its producer. Its failure then goes to standard error, because the log sink may be gone. Do not
 /// block on a future in one of the producer's callbacks: the result could never arrive.

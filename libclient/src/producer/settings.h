@@ -58,6 +58,8 @@ struct ProducerSettings {
   [[nodiscard]] bool growsBatches() const noexcept {
     return adaptsBatchSize && idempotent && retries >= kLossesBeforeSplit;
   }
+  /// Returns true if a failed record is logged when nobody reads its result. In a transaction, the commit reports it.
+  [[nodiscard]] bool logsUnobserved() const noexcept { return !transactionalId; }
   /// Returns the size up to which a batch grows, in bytes before compression.
   [[nodiscard]] std::size_t maxBatchSize() const noexcept;
   /// Returns the size up to which grown batches fill a request.

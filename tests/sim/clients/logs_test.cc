@@ -210,6 +210,21 @@ TEST_F(ClientLogs, NameBrokersThatAreDownAndPartitionsWithoutALeader) {
   expectWarning("cannot send to orders-0 for ... (NETWORK_EXCEPTION)");
 }
 
+TEST_F(ClientLogs, HaveNoWarningForTheRecordsOfATransactionThatFails) {
+  play([&] {
+    Writer writer(config().set("transactional.id", "payments").set("linger.ms", 5000));
+    writer.initTransactions();
+    writer.beginTransaction();
+    writer.send({.topic = "orders", .value = "no callback"}, nullptr);
+    (void)writer.send({.topic = "orders", .value = "an unread future"});
+    deny(Api::TxnOffsetCommit, ErrorCode::UnknownMemberId, 1);
+    EXPECT_THROW(writer.sendOffsetsToTransaction({{{"orders", 0}, {.offset = 1}}}, {.groupId = "billing"}),
+                 CommitFailedException);
+    writer.abortTransaction();
+  });
+  EXPECT_EQ(warnings_, std::vector<std::string>());
+}
+
 TEST_F(ClientLogs, ExplainWhySendsWait) {
   play([&] {
     Writer writer(config().set("buffer.memory", 40'000));

@@ -81,7 +81,6 @@ TEST_F(SendFutures, AFutureThatOutlivesItsProducerLogsToStandardError) {
 
 TEST_F(SendFutures, LimitsTheRateOfLinesAndCountsTheRest) {
   FutureLink link(log, nullptr);
-  link.logUnread("aborted", ErrorCode::TransactionAborted, {});
   for (const auto time : {0s, 1s, 9s, 10s, 11s}) link.logUnread("t", ErrorCode::InvalidRecord, TimePoint(time));
   link.detach();
   EXPECT_THAT(errors, ElementsAre(HasSubstr("'t'"), HasSubstr("read: 2"), HasSubstr("'t'"), HasSubstr("read: 1")));

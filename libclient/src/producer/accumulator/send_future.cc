@@ -19,7 +19,7 @@ void FutureLink::awaitBatch(BatchQueue& queue, std::uint64_t batchNumber) {
 }
 
 void FutureLink::logUnread(std::string_view topic, const Error& error, TimePoint now) noexcept {
-  if (!owningProcess_.isCurrent() || error.code() == kDroppedRecord) return;  // an abort is meant to drop records
+  if (!owningProcess_.isCurrent()) return;
   const MutexLock lock(mutex_);
   if (now < quietUntil_) {
     ++omitted_;

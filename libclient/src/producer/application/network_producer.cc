@@ -528,7 +528,8 @@ namespace klamm::detail {
 void logUnobservedFailure(const Config& config, std::string_view topic, const Error& error,
                           std::atomic<bool>& logged) noexcept {
   try {
-    if (!logged) producer::logUnobservedFailure(client::logOf(config), topic, error, logged);
+    if (logged || config.has(config::transactionalId.name)) return;  // see ProducerSettings::logsUnobserved()
+    producer::logUnobservedFailure(client::logOf(config), topic, error, logged);
   } catch (...) {  // copying the sink failed, so the line is dropped
   }
 }

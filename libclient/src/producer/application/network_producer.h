@@ -123,8 +123,9 @@ class NetworkProducer final : public detail::ProducerBackend {
   QueuedRecordDriver queued_;
   RefusedSends refused_;
   client::PendingCallbacks callbacks_;
-  const std::shared_ptr<FutureLink> futures_ = std::make_shared<FutureLink>(
-      client_->log(), settings_.adaptsLinger ? [this] { sender_.deferDrive(); } : std::function<void()>());
+  const std::shared_ptr<FutureLink> futures_ =
+      std::make_shared<FutureLink>(settings_.logsUnobserved() ? client_->log() : Log(),
+                                   settings_.adaptsLinger ? [this] { sender_.deferDrive(); } : std::function<void()>());
   std::uint64_t listener_ = 0;
   std::atomic<bool> failed_ = false;
   bool isClosedByCallback_ = false;  ///< I/O thread only

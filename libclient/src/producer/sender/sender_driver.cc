@@ -13,7 +13,7 @@ using protocol::ProduceResponse;
 
 void logUnobservedFailure(const Log& log, std::string_view topic, const Error& error,
                           std::atomic<bool>& logged) noexcept {
-  if (error.code() == kDroppedRecord || logged.exchange(true)) return;  // an abort is meant to drop records
+  if (logged.exchange(true)) return;
   try {
     log.error("a record without a callback was not delivered to '{}': {}; further such failures are not logged", topic,
               error.message());
@@ -268,7 +268,7 @@ void SenderDriver::runCallbacks(Completion& completion) {
 }
 
 void SenderDriver::reportUnobserved(std::string_view topic, const Error& error) noexcept {
-  logUnobservedFailure(log_, topic, error, loggedUnobserved_);
+  if (settings_.logsUnobserved()) logUnobservedFailure(log_, topic, error, loggedUnobserved_);
 }
 
 void SenderDriver::failRemaining(const Error& error) {

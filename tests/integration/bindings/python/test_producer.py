@@ -123,6 +123,15 @@ def test_transactions(kafka):
     assert kafka.values("t") == [b"kept"]
 
 
+def test_the_records_of_a_failed_transaction_are_not_logged(kafka, caplog):
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "x", "linger.ms": 5000}) as producer:
+        producer.init_transactions()
+        with pytest.raises(errors.TransactionAbortableError), producer.transaction():
+            producer.send("t", b"dropped")
+            producer.send("t", TOO_LARGE)
+    assert "not delivered" not in caplog.text
+
+
 def test_a_block_whose_commit_is_refused_is_aborted(kafka, member):
     config = kafka.client_config() | {"transactional.id": "x"}
     with klamm.Producer(config) as first:  # the short timeout must not cover the coordinator's start
