@@ -84,7 +84,7 @@ class RetryPolicy {
   [[nodiscard]] Error finalError(const std::string& call, const Error& error) const {
     if (!error.retriable() || error.code() == ErrorCode::ThrottlingQuotaExceeded)
       return error;  // as in Kafka, quota errors are not turned into timeouts
-    return Error(ErrorCode::RequestTimedOut, call + ": " + client::causeOf(error));
+    return client::timeoutAfter(error, call + ": timed out");
   }
 
  private:

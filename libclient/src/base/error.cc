@@ -2,6 +2,7 @@
 #include <klamm/error.h>
 #include <klamm/exceptions.h>
 
+#include "base/error_text.h"
 #include "base/never_destroyed.h"
 
 namespace klamm {
@@ -68,6 +69,7 @@ ErrorCode errorFromWire(std::int16_t number) noexcept {
 std::string Error::message() const {
   std::string text = withControlsEscaped(context_.empty() ? errorSentence(code_) : std::string_view(context_));
   const std::string name = fmt::format(" ({})", errorName(code_));
+  if (const std::size_t cause = text.find(kCauseSeparator); cause != std::string::npos) return text.insert(cause, name);
   if (!text.ends_with(name)) text += name;  // the context may end in the message of a cause with the same code
   return text;
 }

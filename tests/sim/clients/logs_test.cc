@@ -10,6 +10,7 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
+#include <regex>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -208,6 +209,48 @@ TEST_F(ClientLogs, NameBrokersThatAreDownAndPartitionsWithoutALeader) {
   EXPECT_GT(count(warnings_, "cannot reach broker-...:9092... for ... s: "), 0);
   expectWarning("cannot fetch orders-0 for ... (NETWORK_EXCEPTION)");
   expectWarning("cannot send to orders-0 for ... (NETWORK_EXCEPTION)");
+}
+
+TEST_F(ClientLogs, AndErrorsPutEachCodeAfterTheWordsThatItDescribes) {
+  std::vector<std::string> messages;
+  const auto keepError = [&](const std::function<void()>& call) {
+    try {
+      call();
+      ADD_FAILURE() << "the call should have failed";
+    } catch (const KafkaException& error) {
+      messages.emplace_back(error.what());
+    }
+  };
+  play([&] {
+    Writer writer(config().set("transactional.id", "payments"));
+    Reader reader(member());
+    Admin admin(config());
+    writer.initTransactions();
+    writer.beginTransaction();
+    writer.send({.topic = "orders", .value = "x"}).get();
+    reader.assign({{"orders", 0}});
+    read(reader, 2);
+    for (int broker = 1; broker <= 3; ++broker) cluster_.crash(broker);
+    SendFuture lost = writer.send({.topic = "orders", .value = "x"});
+    keepError([&] { writer.commitTransaction(); });
+    keepError([&] { lost.get(); });
+    keepError([&] { writer.commitTransaction(); });
+    keepError([&] { writer.abortTransaction(); });
+    keepError([&] { reader.commitSync(); });
+    keepError([&] { (void)reader.endOffsets({{"orders", 0}}); });
+    keepError([&] { (void)reader.partitionsFor("new"); });
+    auto topics = admin.listTopics();
+    world_.sleep(Seconds(61));
+    keepError([&] { (void)topics.get(); });
+  });
+  messages.insert(messages.end(), warnings_.begin(), warnings_.end());
+  messages.insert(messages.end(), others_.begin(), others_.end());
+  const std::regex twoCodes(R"(\([A-Z_]+\) \([A-Z_]+\))");
+  for (const std::string& message : messages) {
+    EXPECT_FALSE(std::regex_search(message, twoCodes)) << message;
+    EXPECT_EQ(message.find("refused (REQUEST_TIMED_OUT)"), std::string::npos) << message;
+  }
+  EXPECT_GT(count(messages, "1 record(s) for orders-0 expired: ... (REQUEST_TIMED_OUT); cause: ...refused"), 0);
 }
 
 TEST_F(ClientLogs, HaveNoWarningForTheRecordsOfATransactionThatFails) {

@@ -277,7 +277,7 @@ TEST_F(NetworkAdminTest, RetriesTransientErrorsUntilTheDeadlineAndReportsTheCaus
   EXPECT_GT(attempts, 3);
   EXPECT_LT(attempts, 10);
   EXPECT_EQ(error.code(), ErrorCode::RequestTimedOut);
-  EXPECT_NE(error.message().find("listing topics: connecting to a:1: refused"), std::string::npos);
+  EXPECT_EQ(error.message(), "listing topics: timed out (REQUEST_TIMED_OUT); cause: connecting to a:1: refused");
 }
 
 TEST_F(NetworkAdminTest, CloseFailsCallThatIsBackingOff) {

@@ -67,7 +67,7 @@ TEST_F(NetworkClientTest, BlamesAdvertisedAddressOnlyIfItHasNeverResponded) {
     transport_.last().drop(unresolved);
     return last_.context();
   };
-  EXPECT_EQ(failureAt(1), unresolved.message());  // nothing has responded yet
+  EXPECT_EQ(failureAt(1), "cannot resolve " + unresolved.context());  // nothing has responded yet
   send(-1, "bootstrap");
   negotiate();
   const std::string explanation =
@@ -78,7 +78,7 @@ TEST_F(NetworkClientTest, BlamesAdvertisedAddressOnlyIfItHasNeverResponded) {
   loop_.advance(std::chrono::seconds(2));
   send(1, "request");
   negotiate().drop(unresolved);
-  EXPECT_EQ(failureAt(1), unresolved.message());
+  EXPECT_EQ(failureAt(1), "cannot resolve " + unresolved.context());
   EXPECT_FALSE(client_->status(kAnyNode, Channel::General).unreachedBroker);
 }
 

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "base/error_text.h"
+
 namespace klamm::client {
 
 /// Puts the subject in front of an error's message, or of its code's description if it has none:
@@ -39,10 +41,26 @@ namespace klamm::client {
   return withTopic(errorAbout(error, activity + " " + partition.toString()), partition.topic);
 }
 
-/// Returns a short cause, such as "connecting to localhost:9092: Connection refused". Uses the code's generic
-/// description only if there is no context, because the outer error has its own description.
+/// Returns a short cause without its code, such as "connecting to localhost:9092: Connection refused".
 [[nodiscard]] inline std::string causeOf(const Error& error) {
-  return error.context().empty() ? error.message() : error.context();
+  return error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
+}
+
+/// Returns an error that names its cause after its own code. The cause keeps its code only if that says more than
+/// "the network failed": "the transaction must be aborted (TRANSACTION_ABORTABLE); cause: ... (MESSAGE_TOO_LARGE)".
+[[nodiscard]] inline Error errorCausedBy(const Error& cause, const Error& error) {
+  const bool isNetwork = cause.code() == ErrorCode::NetworkException || cause.code() == ErrorCode::RequestTimedOut;
+  return {error.code(), causeOf(error).append(kCauseSeparator).append(isNetwork ? causeOf(cause) : cause.message())};
+}
+
+/// Returns a RequestTimedOut that names the last failure, if there was one. If that was a timeout with a cause, it
+/// names only that cause, because a call, its lookup and their connection often time out for one reason.
+[[nodiscard]] inline Error timeoutAfter(const Error& failure, std::string description) {
+  const std::size_t cause = failure.context().find(kCauseSeparator);
+  if (failure.code() == ErrorCode::RequestTimedOut && cause != std::string::npos)
+    return {ErrorCode::RequestTimedOut, description + failure.context().substr(cause)};
+  Error timeout(ErrorCode::RequestTimedOut, std::move(description));
+  return failure ? errorCausedBy(failure, timeout) : timeout;
 }
 
 /// Returns the error of a client whose I/O thread ran out of memory. The text is short enough to need no allocation.

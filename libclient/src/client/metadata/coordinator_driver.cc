@@ -173,8 +173,7 @@ void CoordinatorDriver::expire(const Key& key) {
   }
   if (expired.empty()) return;
   if (!cause) cause = network_.status(kAnyNode, Channel::General).lastFailure;
-  const Error error(ErrorCode::RequestTimedOut,
-                    cause ? "no coordinator found: " + causeOf(cause) : "no coordinator found in time");
+  const Error error = timeoutAfter(cause, "no coordinator found in time");
   for (Callback& callback : expired) callback(fail(error));
 }
 

@@ -300,8 +300,7 @@ void MetadataDriver::expireWaiters(TimePoint now) {
   }
   if (late.empty()) return;
   if (!cause) cause = network_.status(kAnyNode, Channel::General).lastFailure;
-  const Error error(ErrorCode::RequestTimedOut,
-                    cause ? "no metadata: " + causeOf(cause) : "no metadata received in time");
+  const Error error = timeoutAfter(cause, "no metadata received in time");
   for (Waiter& waiter : late) waiter(fail(error));
 }
 

@@ -30,8 +30,7 @@ std::string explainAdvertised(std::string_view responder, std::string_view adver
   if (cause.starts_with(net::Route::kMappedTo))
     return fmt::format("{}, which cannot be reached ({}): check klamm.address.map and the port forward", start, cause);
   constexpr std::string_view kRemedy = "fix advertised.listeners or set klamm.address.map";
-  // A failed call reports its connection's error code only in the text.
-  if (reason.message().find(errorName(ErrorCode::ResolveFailed)) != std::string::npos)
+  if (reason.code() == ErrorCode::ResolveFailed || cause.find(kCannotResolve) != std::string::npos)
     return fmt::format("{}, which does not resolve: {}", start, kRemedy);
   return fmt::format("{}, which cannot be reached ({}): if that broker is running, {}", start, cause, kRemedy);
 }

@@ -8,6 +8,9 @@
 
 namespace klamm::client {
 
+/// Marks a failed DNS lookup in the error of a call, whose code is NetworkException.
+inline constexpr std::string_view kCannotResolve = "cannot resolve ";
+
 /// Returns why a connection failed, without the address that the caller prints: "Connection refused".
 [[nodiscard]] std::string causeWithoutAddress(std::string_view address, const Error& reason);
 

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
+#include "client/network/advertised_address.h"
 #include "client/network/sasl_client_authenticator.h"
 #include "client/network/tls_reloader.h"
 #include "protocol/field_versions.h"
@@ -40,6 +41,13 @@ Error withLoginAdvice(const Error& reason, const ClientSettings& settings) {
   return {reason.code(),
           fmt::format("{} at the first request; if the broker requires a login, set security.protocol={}",
                       causeOf(reason), settings.tls ? "SASL_SSL" : "SASL_PLAINTEXT")};
+}
+
+/// Returns the error of the calls on a connection that was lost for this reason.
+Error callErrorOf(const Error& reason) {
+  if (reason.fatal() || reason.code() == ErrorCode::NetworkException) return reason;
+  const std::string_view prefix = reason.code() == ErrorCode::ResolveFailed ? kCannotResolve : "";
+  return {ErrorCode::NetworkException, std::string(prefix) + causeOf(reason)};
 }
 
 ConnectionState::Timing timingOf(const ClientSettings& settings) {
@@ -305,8 +313,7 @@ void BrokerConnection::expireWaitingLocked(TimePoint now, FailedCalls& failedCal
       continue;
     }
     const Error& cause = at->lastFailure ? at->lastFailure : lastFailure_;
-    failedCalls.push_back(
-        {std::move(at->call), Error(ErrorCode::RequestTimedOut, cause ? causeOf(cause) : "connection timed out")});
+    failedCalls.push_back({std::move(at->call), timeoutAfter(cause, "no connection in time")});
     at = waiting_.erase(at);
   }
 }
@@ -741,8 +748,7 @@ void BrokerConnection::handleLossLocked(const Error& reason, TimePoint now, Fail
   session_ = {};
   negotiationDeadline_ = TimePoint::max();
   throttledUntil_ = {};
-  const bool keepsReason = reason.fatal() || reason.code() == ErrorCode::NetworkException;
-  const Error callError = keepsReason ? reason : Error(ErrorCode::NetworkException, reason.message());
+  const Error callError = callErrorOf(reason);
   for (auto& request : sent) {
     const bool late = request.stalledAt <= now;
     failedCalls.push_back({std::move(request.call), late ? noResponse() : callError});

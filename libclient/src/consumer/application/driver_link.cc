@@ -19,7 +19,7 @@ Error DriverLink::withCause(Error error) {
   if (!failure) return error;
   const std::string cause = client::causeOf(failure);
   if (error.context().find(cause) != std::string::npos) return error;
-  return Error(error.code(), client::causeOf(error) + "; last failure: " + cause);
+  return client::timeoutAfter(failure, client::causeOf(error));
 }
 
 Error DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {

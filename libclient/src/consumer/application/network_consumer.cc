@@ -801,8 +801,7 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
     for (std::uint64_t seen = 0; clock_.now() < again;) {
       if (Error error = link_.waitForChange(seen, again)) return error;
     }
-    if (clock_.now() >= deadline)
-      return Error(ErrorCode::RequestTimedOut, "no metadata arrived in time: " + found.error().message());
+    if (clock_.now() >= deadline) return client::timeoutAfter(found.error(), "no metadata arrived in time");
   }
 }
 

@@ -80,10 +80,6 @@ void takeExpired(Operations& from, TimePoint now, std::vector<Pointer>& expired)
   std::erase_if(from, isExpired);
 }
 
-Error timedOut(const std::string& operation, const Error& cause) {
-  return Error(ErrorCode::RequestTimedOut, cause ? operation + ": " + cause.message() : operation);
-}
-
 Error rebalanceError() {
   return Error(ErrorCode::RebalanceInProgress, "the group is rebalancing: poll() until it is done, then commit again");
 }
@@ -226,11 +222,12 @@ bool OffsetCommits::expire(TimePoint now) {
   for (const CommitPtr& commit : commits) {
     *commit->abandoned = true;
     finish(*commit, commit->untilDeadline
-                        ? timedOut("the offsets could not be committed in time", lastError_)
+                        ? client::timeoutAfter(lastError_, "the offsets could not be committed in time")
                         : Error(ErrorCode::RetriableCommitFailed, "the coordinator could not be reached in time"));
   }
   for (const LookupPtr& lookup : lookups)
-    finish(*lookup, klamm::fail(timedOut("the committed offsets could not be looked up in time", lastError_)));
+    finish(*lookup,
+           klamm::fail(client::timeoutAfter(lastError_, "the committed offsets could not be looked up in time")));
   return !commits.empty() || !lookups.empty();
 }
 
@@ -479,7 +476,7 @@ void OffsetCommits::onCommitRefused(const CommitPtr& pending, std::int32_t gener
   } else if (client::isRetriableFailure(reaction) && mayRetry) {
     retry(pending);
   } else if (client::isRetriableFailure(reaction)) {
-    finish(commit, Error(ErrorCode::RetriableCommitFailed, error.message()));
+    finish(commit, client::errorCausedBy(error, ErrorCode::RetriableCommitFailed));
   } else {
     finish(commit, error);
   }

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "client/errors/cause.h"
 
 namespace klamm::consumer {
 namespace {
@@ -290,7 +291,7 @@ void ShareSession::retryOrFinishSent(TimePoint now, ShareResults& out) {
       retries.push_back(std::move(sent));
       continue;
     }
-    if (isTransient) sent.error = Error(ErrorCode::RequestTimedOut, "last failure: " + sent.error.message());
+    if (isTransient) sent.error = client::timeoutAfter(sent.error, "timed out");
     out.finished.push_back(std::move(sent));
   }
   if (retries.empty()) {

@@ -93,7 +93,7 @@ std::string TopicLookup::describeMissingTopic(std::string_view name, std::int32_
   if (known != nullptr && known->error == ErrorCode::UnknownTopicOrPartition)
     return fmt::format("topic '{}' does not exist (waited {} ms for it)", name, waited);
   if (known != nullptr && known->error != ErrorCode::None)
-    return fmt::format("cannot look up topic '{}': {} (waited {} ms)", name, Error(known->error).message(), waited);
+    return fmt::format("cannot look up topic '{}': {} (waited {} ms)", name, errorSentence(known->error), waited);
   if (table != nullptr) {
     return fmt::format("topic '{}' has no partition {}: its partition count is {} (waited {} ms)", name, partition,
                        table->queues.size(), waited);

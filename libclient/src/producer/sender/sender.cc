@@ -39,7 +39,7 @@ bool takesAlong(const BrokerState& node, const BatchQueue& first, TimePoint now)
 Error transportError(const Error& error) {
   switch (error.code()) {
     case ErrorCode::MalformedResponse:
-      return {ErrorCode::NetworkException, error.message()};
+      return {ErrorCode::NetworkException, client::causeOf(error)};
     default:
       return error;
   }
@@ -706,8 +706,7 @@ Error Sender::expiredError(const Batch& batch) const {
     cause = node->second->connectFailure;
   if (!cause && transactions_ != nullptr) cause = transactions_->lastFailure();
   if (stateOf(batch.queue).leader < 0) context.append("; the partition has no leader");
-  if (cause) context.append("; last failure: ").append(cause.message());
-  return {ErrorCode::RequestTimedOut, std::move(context)};
+  return client::timeoutAfter(cause, std::move(context));
 }
 
 void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions) {

@@ -123,11 +123,11 @@ Error TransactionCore::takeResult() noexcept {
 }
 
 Error TransactionCore::timeoutError(TransactionCall call) const {
-  std::string cause = attempt_.request ? "the coordinator has not responded" : "some records are not acknowledged yet";
-  if (attempt_.lastFailure) cause = attempt_.lastFailure.message();
-  return {ErrorCode::RequestTimedOut,
-          fmt::format("the call to {} timed out after {} ms (max.block.ms): {}; repeat the call", nameOf(call),
-                      std::chrono::duration_cast<Millis>(settings_.maxBlock).count(), cause)};
+  std::string text = fmt::format("the call to {} timed out after {} ms (max.block.ms)", nameOf(call),
+                                 std::chrono::duration_cast<Millis>(settings_.maxBlock).count());
+  if (!attempt_.lastFailure)
+    text += attempt_.request ? ": the coordinator has not responded" : ": some records are not acknowledged yet";
+  return client::timeoutAfter(attempt_.lastFailure, text + "; repeat the call");
 }
 
 Error TransactionCore::sendError() const {
@@ -176,7 +176,7 @@ void TransactionCore::onRecordFailed(const Error& error, bool leavesGap) {
     const std::string releases = protocol::releasesWith(
         protocol::ApiKey::InitProducerId, protocol::versions::init_producer_id_request::kProducerEpoch.first);
     failPermanently({ErrorCode::UnsupportedVersion,
-                     "recovery from a failed batch needs " + releases + "; the failure was " + error.message()});
+                     "recovery from a failed batch needs " + releases + "; the failure was " + client::causeOf(error)});
     return;
   }
   transaction_.taintsEpoch |= leavesGap;
@@ -198,11 +198,12 @@ void TransactionCore::requireAbort(const Error& cause) {
   const bool rebalanced = isOneOf(cause, {ErrorCode::UnknownMemberId, ErrorCode::IllegalGeneration,
                                           ErrorCode::StaleMemberEpoch, ErrorCode::GroupIdNotFound});
   if (rebalanced)
-    error_ = Error(ErrorCode::CommitFailed, cause.message() + "; abort the transaction and poll again");
+    error_ = client::errorCausedBy(
+        cause, {ErrorCode::CommitFailed, "the group has rebalanced; abort the transaction and poll again"});
   else if (cause.code() == ErrorCode::TransactionAbortable)
     error_ = cause;
   else
-    error_ = Error(ErrorCode::TransactionAbortable, cause.message());
+    error_ = client::errorCausedBy(cause, ErrorCode::TransactionAbortable);
   error_ = error_.withDetails({.topics = cause.details().topics, .cause = cause.code()});
   finishCall(error_);
   kTransactionStates.move(state_, State::Abortable);

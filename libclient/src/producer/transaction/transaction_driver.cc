@@ -33,7 +33,7 @@ void TransactionDriver::logState() noexcept {
   const Error& error = core_.error();
   const std::string_view cause =
       error.context().empty() ? errorSentence(error.code()) : std::string_view(error.context());
-  if (state == TransactionState::Abortable) log_.info("{}: the transaction must be aborted: {}", name_, cause);
+  if (state == TransactionState::Abortable) log_.info("{}: {}", name_, cause);
   if (state != TransactionState::Fatal || error.code() == ErrorCode::Closed) return;
   const bool isFenced = error.code() == ErrorCode::ProducerFenced || error.code() == ErrorCode::InvalidProducerEpoch;
   log_.warn("the transactional producer has failed: {} ({}){}", cause, errorName(error.code()),
