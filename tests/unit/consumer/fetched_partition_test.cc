@@ -89,6 +89,15 @@ TEST(FetchedPartition, ReadsEveryCodec) {
   }
 }
 
+TEST(FetchedPartition, KeepsNoDecompressedBatchThatItHasFinished) {
+  constexpr auto kLz4 = compress::CompressionType::Lz4;
+  const Buffer batches = joined({makeBatch({.codec = kLz4}), makeBatch({.baseOffset = 1, .codec = kLz4})});
+  const auto fetched = FetchedPartition::fromRecords(source(), batches);
+  detail::FetchedRecords out;
+  ASSERT_TRUE(fetched->take(1, out));
+  EXPECT_EQ(out.owners.at(0).use_count(), 1);
+}
+
 TEST(FetchedPartition, SkipsControlBatchesButAdvancesPosition) {
   auto fetched = FetchedPartition::fromRecords(
       source(), joined({makeBatch({.count = 2, .transactionOf = 9}), makeMarker(2, 9, /*commit=*/true)}));

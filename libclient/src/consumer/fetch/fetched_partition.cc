@@ -143,6 +143,8 @@ void FetchedPartition::advanceTo(std::int64_t offset) noexcept {
 void FetchedPartition::closeBatch() {
   advanceTo(header_.nextOffset());
   records_ = {};
+  // Each partition that waits for its turn would otherwise keep its last decompressed batch.
+  if (memory_ && memory_->bytes != intact_.owner()) memory_.reset();
   inBatch_ = false;
 }
 
