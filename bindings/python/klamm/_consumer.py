@@ -261,7 +261,7 @@ class ConsumerBackend(Backend):
 
     async def _request(self, function: Callable[..., None], argument: object, timeout: float | None) -> Rows:
         driver = self.driver
-        if self.is_closing:
+        if self.is_closing and timeout is not None:  # the library's default leaves time for LeaveGroup
             timeout = max(self._deadline(timeout) - monotonic(), 0)
         request = driver.start(function, self.handle, argument, millis("timeout", timeout))
         await driver.until(lambda: request.is_done() or self.reader.is_woken())
@@ -422,9 +422,8 @@ class ConsumerBackend(Backend):
 
     async def finish(self, timeout: float | None) -> None:
         driver, handle, listeners = self.driver, self.handle, self._listeners
-        limit = seconds("timeout", timeout, 30)
-        deadline = monotonic() + limit
-        self._close_deadline = deadline - min(limit / 3, 2)  # like the library's commits, leaves time for LeaveGroup
+        deadline = monotonic() + seconds("timeout", timeout, 30)
+        self._close_deadline = deadline
         self._drop_records()
         closed = driver.start(c.consumer_close_async, handle, millis("timeout", timeout), self._membership)
         while not closed.is_done() and monotonic() < deadline:

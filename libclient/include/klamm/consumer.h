@@ -214,7 +214,7 @@ class Consumer {
 
   /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`,
   /// but no step waits for a broker for longer than request.timeout.ms. The commit leaves a third of `timeout`, at most
-  /// 2 s, for leaving the group.
+  /// 2 s, for leaving the group. So do a listener's calls without a timeout, but each gets at least 1 s.
   ///
   /// While an exception unwinds the stack, it commits nothing, because some polled records may not have been processed.
   /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException. The same holds while the

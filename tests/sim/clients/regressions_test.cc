@@ -1177,6 +1177,25 @@ TEST_F(ClientCases, CloseWaitsForTheListenersCommitAndEndsASessionWhoseFetchIsHe
   });
 }
 
+TEST_F(ClientCases, AListenersCommitLeavesTimeToLeaveWithinTheTimeoutOfClose) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig({{"group.id", "g"}, {"enable.auto.commit", "false"}}));
+    consumer.subscribe({"t"}, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(); }});
+    readFor(consumer, 5s);
+    int leaves = 0;
+    cluster_->onRequest = [&](const Request& request) { leaves += request.api() == protocol::ApiKey::LeaveGroup; };
+    cluster_->denials[protocol::ApiKey::OffsetCommit] = ErrorCode::CoordinatorLoadInProgress;
+
+    const TimePoint begun = world_.now();
+    EXPECT_THROW(consumer.close(6s), TimeoutException);
+    EXPECT_LT(world_.now() - begun, 6s);
+    EXPECT_EQ(leaves, 1);
+    cluster_->onRequest = [](const Request&) {};
+  });
+}
+
 TEST_F(ClientCases, AConsumerThatDoesNotSubscribeNeedsNoValidGroupSettings) {
   start();
   play([&] {

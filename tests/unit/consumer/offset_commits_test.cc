@@ -313,6 +313,7 @@ TEST(Close, CallsBackACommitThatWasNeverSent) {
 
 TEST(Close, TheLastCommitLeavesTimeForALeaveThatIsDue) {
   for (const bool isStatic : {false, true}) {
+    bool isClosed = false;
     ConsumerSettings settings = earliest();
     if (isStatic) settings.group.instanceId = "one";
     ConsumerFixture fixture(settings);
@@ -320,7 +321,6 @@ TEST(Close, TheLastCommitLeavesTimeForALeaveThatIsDue) {
     (void)fixture.poll();
     fixture.broker.commitErrors.assign(100, ErrorCode::CoordinatorLoadInProgress);
 
-    bool isClosed = false;
     ASSERT_FALSE(fixture.backend->closeAsync({.timeout = 6s}, [&](const Error&) { isClosed = true; }));
     for (Millis passed = 0ms; passed <= 5s && !isClosed; passed += 100ms) {
       (void)fixture.poll();

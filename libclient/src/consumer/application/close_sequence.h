@@ -80,6 +80,8 @@ class CloseSequence {
   /// Returns when the current step stops waiting, or kNow if it has nothing to wait for.
   [[nodiscard]] TimePoint dueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
 
+  /// Returns when the commits must have ended, or kNever before begin().
+  [[nodiscard]] TimePoint commitsEndAt() const noexcept { return commitsEndAt_; }
   [[nodiscard]] bool hasBegun() const noexcept { return step_ != Step::Open; }
   [[nodiscard]] bool isClosed() const noexcept { return step_ == Step::Closed; }
   /// Returns true between closeAsync() and its callback, except inside run().

@@ -134,7 +134,12 @@ void NetworkConsumer::setObserver(std::shared_ptr<detail::ConsumerObserver> obse
 
 TimePoint NetworkConsumer::deadlineOf(Timeout timeout) const {
   const TimePoint now = clock_.now();
-  return timeout ? after(now, *timeout) : now + settings_.apiTimeout;
+  if (timeout) return after(now, *timeout);
+
+  // During a close, a listener's commit must leave time for LeaveGroup too. But it always gets a chance, because in
+  // Java it also succeeds inside close(0).
+  constexpr Millis kLeastWhileClosing{1000};
+  return std::min(now + settings_.apiTimeout, std::max(closing_.commitsEndAt(), now + kLeastWhileClosing));
 }
 
 void NetworkConsumer::wakeup() noexcept {
