@@ -275,8 +275,9 @@ class ConsumerBackend(Backend):
         if not self._listeners.is_caller():
             self.reader.raise_for_cancelled_poll()
         self.reader.finish(checked)
-        # After on_partitions_assigned has returned a coroutine, the library's default would leave out its partitions.
-        if checked is None and (self.cursor.taken or self._listeners.is_caller()):
+        # The library's default leaves out new partitions until the poll goes on, also for their listener's coroutine.
+        is_polls_listener = self._listeners.is_caller() and self.reader.is_polling()
+        if checked is None and (self.cursor.taken or is_polls_listener):
             checked = self.reader.positions()
         return None if checked is None else partition_list(checked)
 

@@ -254,6 +254,8 @@ TEST_F(InterruptedListener, RunsAgainInTheNextPoll) {
 }
 
 TEST_F(InterruptedListener, KeepsItsPartitionsOutOfTheLastCommits) {
+  ASSERT_FALSE(fixture.backend->holdForTransactions(/*holds=*/true));
+  EXPECT_TRUE(fixture.backend->heldResets().empty()) << "the exactly-once loop would commit them";
   EXPECT_FALSE(fixture.backend->commitSync(std::nullopt, {}));
   EXPECT_FALSE(fixture.backend->close(1s));
   EXPECT_TRUE(fixture.broker.commits.empty());

@@ -153,7 +153,7 @@ void CloseSequence::startFinalCommit() {
     const MutexLock lock(shared_.mutex);
     // A member without a valid generation cannot commit.
     if (shared_.subscriptions.isByGroup() && shared_.groupMetadata.generationId < 0) return;
-    offsets = reconciler_.offsetsToCommit(shared_);
+    offsets = reconciler_.withoutUnconfirmed(shared_.subscriptions.allConsumed());
   }
   if (!offsets.empty())
     request_ = commits_.startAwaited({.offsets = std::move(offsets), .deadline = requestDeadline()});

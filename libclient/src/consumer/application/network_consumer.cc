@@ -482,6 +482,7 @@ Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
     const MutexLock lock(shared_->mutex);
     return shared_->takeError();
   };
+  reconciler_.confirmPositions();
   commits_.runCallbacks();
   reconciler_.takeJoinRequest();
   const std::uint64_t reported = reconciler_.reportedAssignments();
@@ -493,7 +494,6 @@ Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
     if (link_.isRunDue()) link_.postRun();
     return {};
   }
-  reconciler_.confirmPositions();
   link_.permit(FetchPermission::Records);  // only now, because the listener may have set the positions
   return takeError();
 }
@@ -545,7 +545,7 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (!offsets) {
     unfinished_.finishAll();
     const MutexLock lock(shared_->mutex);
-    offsets = reconciler_.offsetsToCommit(*shared_);
+    offsets = reconciler_.withoutUnconfirmed(shared_->subscriptions.allConsumed());
   }
   for (const auto& [partition, offset] : *offsets) {
     if (offset.offset < 0)
@@ -955,7 +955,7 @@ void NetworkConsumer::holdResets() {
 
 OffsetMap NetworkConsumer::heldResets() const {
   const MutexLock lock(shared_->mutex);
-  return shared_->holdsForRejoin() ? OffsetMap() : shared_->subscriptions.heldResets();
+  return shared_->holdsForRejoin() ? OffsetMap() : reconciler_.withoutUnconfirmed(shared_->subscriptions.heldResets());
 }
 
 BootTime NetworkConsumer::sessionRenewedAt() const {

@@ -181,7 +181,7 @@ void Reconciler::reportAssignment(bool listenerMayContinue) {
     callApplication([&] {
       try {
         listener->onPartitionsAssigned(added);
-        if (!listenerMayContinue) confirmPositions();
+        if (!listenerMayContinue) unconfirmed_.clear();
       } catch (const WakeupException&) {
         wakeup = std::current_exception();
       }
@@ -192,11 +192,10 @@ void Reconciler::reportAssignment(bool listenerMayContinue) {
   if (!isIdle()) kStates.move(step_, Step::Acknowledge);
 }
 
-OffsetMap Reconciler::offsetsToCommit(const ConsumerShared& shared) const {
-  OffsetMap offsets = shared.subscriptions.allConsumed();
-  if (step_ == Step::Report && isInApplication_) return offsets;  // the listener itself commits
-  for (const TopicPartition& partition : unconfirmed_) offsets.erase(partition);
-  return offsets;
+OffsetMap Reconciler::withoutUnconfirmed(OffsetMap positions) const {
+  if (step_ == Step::Report && isInApplication_) return positions;  // the listener itself commits
+  for (const TopicPartition& partition : unconfirmed_) positions.erase(partition);
+  return positions;
 }
 
 void Reconciler::acknowledge() {

@@ -75,11 +75,13 @@ class Reconciler {
   [[nodiscard]] bool advance(TimePoint now, bool listenerMayContinue);
   /// Counts the calls of onPartitionsAssigned().
   [[nodiscard]] std::uint64_t reportedAssignments() const noexcept { return reportedAssignments_; }
-  /// Returns the offsets that a commit covers by default. Leaves out new partitions whose listener may have stopped
-  /// before its seek, because committing a position that it has only looked up could skip records.
-  [[nodiscard]] OffsetMap offsetsToCommit(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
-  /// Call it before the new partitions are fetched. Their positions are final then.
-  void confirmPositions() noexcept { unconfirmed_.clear(); }
+  /// Removes the new partitions whose listener may have stopped before its seek. Committing a position that it has only
+  /// looked up could skip records.
+  [[nodiscard]] OffsetMap withoutUnconfirmed(OffsetMap positions) const;
+  /// Call it when the application polls on. It then accepts the positions, unless its listener has to run again.
+  void confirmPositions() noexcept {
+    if (step_ != Step::Report) unconfirmed_.clear();
+  }
   [[nodiscard]] bool isIdle() const noexcept { return step_ == Step::Idle; }
   /// Returns true if all partitions are being revoked, or may be by a join that the driver has not seen yet. In any
   /// other rebalance, the partitions that stay keep delivering.

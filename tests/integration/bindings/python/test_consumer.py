@@ -166,6 +166,17 @@ def test_a_wakeup_before_the_listeners_seek_skips_no_record(member, committed, p
         assert committed() == 10
 
 
+def test_ctrl_c_before_the_listeners_seek_commits_nothing(member, committed):
+    def interrupted(partitions):
+        consumer.position(T0)
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt), klamm.Consumer(member | {"auto.offset.reset": "latest"}) as consumer:
+        consumer.subscribe(["t"], on_partitions_assigned=interrupted, on_partitions_revoked=lambda _: consumer.commit())
+        consumer.poll(30)
+    pytest.raises(KeyError, committed)
+
+
 def test_errors_name_the_partitions_and_topics_to_recover(member):
     with klamm.Consumer(member | {"auto.offset.reset": "none", "enable.auto.commit": False}) as consumer:
         consumer.assign([T0])
