@@ -342,7 +342,7 @@ TEST_F(ClientCases, AFailoverDoesNotWaitOnIdleConnectionsThatANatHasForgotten) {
       cluster_->moveLeader("t", 0);
       readFor(consumer, 2s);
     }
-    readFor(consumer, 15s);
+    readFor(consumer, 4min);
 
     const int leader = leaderOf("t");
     for (int id = 1; id <= 3; ++id) {

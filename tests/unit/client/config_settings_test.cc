@@ -386,7 +386,7 @@ TEST(ClientSettings, OnlyConsumersCloseIdleConnectionsEarlyUnlessTheLimitIsSet) 
 
   const client::ClientSettings share = consumer::ShareSettings::from(config).value().client;
   EXPECT_EQ(share.generalMaxIdle, Millis(2000));
-  EXPECT_FALSE(share.fetchMaxIdle);
+  EXPECT_EQ(share.connectionsMaxIdle, Millis(540'000));
 
   config.set("connections.max.idle.ms", 540'000);
   EXPECT_FALSE(settingsOf(ClientKind::Consumer).generalMaxIdle);

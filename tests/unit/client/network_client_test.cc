@@ -133,6 +133,25 @@ class NodeHealthTest : public NetworkClientTest {
   FakeConnection* fetch_;
 };
 
+TEST_F(NodeHealthTest, AConsumerUsesItsOpenConnectionsForMetadataIfANewLoginIsRefused) {
+  settings_.generalMaxIdle = std::chrono::seconds(10);
+  const auto refuseNewConnection = [&](const char* name) {
+    send(kAnyNode, name);
+    loop_.advance(std::chrono::seconds(1));
+    transport_.last().close(Error(ErrorCode::SaslAuthenticationFailed).asFatal());
+    loop_.runPosted();
+  };
+  general_->close(ErrorCode::Cancelled);
+  loop_.advance(std::chrono::seconds(1));
+
+  refuseNewConnection("a");
+  fetch_->respond(fetch_->takeRequest(), MetadataResponse());
+  fetch_->close(ErrorCode::NetworkException);
+  loop_.runPosted();
+  refuseNewConnection("b");
+  EXPECT_EQ(ended_, (Ended{"a ok", "b SASL_AUTHENTICATION_FAILED"}));
+}
+
 TEST_F(NodeHealthTest, AChangedAddressClosesEveryConnection) {
   send(1, "a");
   client_->learn({{.id = 1, .host = "one", .port = 1, .rack = "new"}});

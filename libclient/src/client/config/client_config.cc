@@ -82,11 +82,10 @@ void reconcileBackoffs(const Config& config, ClientSettings& settings) {
 /// A NAT or load balancer forgets connections without telling anyone, and each then costs a request timeout when it is
 /// next used. A consumer needs its idle connections just when it recovers, so its session would expire meanwhile.
 void closeIdleConnectionsEarly(ClientSettings& settings) {
-  constexpr Duration kShortly = std::chrono::seconds(10);
   // It must be gone by the time that a heartbeat or fetch times out, because the lookups that follow use it.
-  settings.generalMaxIdle = std::min(kShortly, settings.requestTimeout / 2);
-  settings.fetchMaxIdle = kShortly;
-  settings.coordinatorMaxIdle = std::chrono::minutes(1);  // longer than the pause between heartbeats
+  settings.generalMaxIdle = std::min<Duration>(std::chrono::seconds(10), settings.requestTimeout / 2);
+  // For a former leader or coordinator. Azure forgets a connection after four idle minutes, and AWS after about six.
+  settings.connectionsMaxIdle = std::chrono::minutes(3);
 }
 
 }  // namespace

@@ -56,10 +56,8 @@ struct ClientSettings {
   /// See net::SocketOptions. Avoids BBR, which is the default on some systems and halves loopback throughput.
   std::string loopbackCongestion = "cubic";
   MetricsWindow metricsWindow = {};
-  /// These replace connectionsMaxIdle for one Channel each. A consumer sets them; see clientSettings().
+  /// Replaces connectionsMaxIdle for Channel::General. Only a consumer sets it.
   std::optional<Duration> generalMaxIdle = {};
-  std::optional<Duration> fetchMaxIdle = {};
-  std::optional<Duration> coordinatorMaxIdle = {};
 };
 
 /// Parses the comma-separated bootstrap.servers. Ignores whitespace, empty items and a scheme ("PLAINTEXT://"). The

@@ -56,10 +56,8 @@ ConnectionState::Timing timingOf(const ClientSettings& settings) {
 }
 
 Duration maxIdleOf(const ClientSettings& settings, Channel channel) {
-  const std::optional<Duration>& own = channel == Channel::General ? settings.generalMaxIdle
-                                       : channel == Channel::Fetch ? settings.fetchMaxIdle
-                                                                   : settings.coordinatorMaxIdle;
-  return own.value_or(settings.connectionsMaxIdle);
+  return channel == Channel::General && settings.generalMaxIdle ? *settings.generalMaxIdle
+                                                                : settings.connectionsMaxIdle;
 }
 
 /// Returns the version of ApiVersions to try after the broker has refused `refused`.
@@ -758,8 +756,10 @@ void BrokerConnection::handleLossLocked(const Error& reason, TimePoint now, Fail
 
 void BrokerConnection::rerouteOrFail(std::deque<Submission> waiting, const Error& callError, FailedCalls& failedCalls,
                                      std::vector<Submission>& rerouted) {
+  // A client that closes this connection early has others; see SocketNetworkClient::loggedInConnection().
+  const bool hasOtherLogins = owner_.settings().generalMaxIdle && isAuthenticationFailure(callError);
   for (Submission& submission : waiting) {
-    if (submission.anyNode && !callError.fatal()) {
+    if (submission.anyNode && (!callError.fatal() || hasOtherLogins)) {
       submission.lastFailure = callError;
       rerouted.push_back(std::move(submission));
     } else {

@@ -90,8 +90,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void handleLossLocked(const Error& reason, TimePoint now, FailedCalls& failedCalls, std::vector<Submission>& rerouted)
       KLAMM_REQUIRES(mutex_);
   /// Reroutes the calls that any node can serve and fails the others.
-  static void rerouteOrFail(std::deque<Submission> waiting, const Error& callError, FailedCalls& failedCalls,
-                            std::vector<Submission>& rerouted);
+  void rerouteOrFail(std::deque<Submission> waiting, const Error& callError, FailedCalls& failedCalls,
+                     std::vector<Submission>& rerouted);
   void giveUpWaiting(const Error& callError, FailedCalls& failedCalls) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
   /// With `keepsWaiting`, the unsent calls wait for the next connection.

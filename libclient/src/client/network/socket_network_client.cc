@@ -405,6 +405,20 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::anyConnection() {
   return nullptr;
 }
 
+/// Returns a ready connection of any channel, or null. After its password or certificate has changed, a consumer cannot
+/// open its general connection again. Its next refresh would then fail, whereas Java's uses the open connections.
+std::shared_ptr<BrokerConnection> SocketNetworkClient::loggedInConnection() const {
+  const std::vector<EligibleNode> nodes = candidates();
+  // The coordinator's comes last, because a JoinGroup can block it for minutes.
+  for (const Channel channel : {Channel::General, Channel::Fetch, Channel::Coordinator}) {
+    for (const EligibleNode& node : nodes) {
+      const auto& connection = node.connections[static_cast<std::size_t>(channel)];
+      if (connection && connection->state() == ConnectionState::State::Ready) return connection;
+    }
+  }
+  return nullptr;
+}
+
 Error SocketNetworkClient::closedWith() const {
   MutexLock lock(mutex_);
   return closed_;
@@ -442,11 +456,13 @@ void SocketNetworkClient::submitElsewhere(Submission submission) {
     if (!closed_) error = bootstrapResolution_.failure();
   }
   if (!error) {
-    if (const auto connection = anyConnection()) {
+    const bool wasRefused = isAuthenticationFailure(submission.lastFailure);
+    if (const auto connection = wasRefused ? loggedInConnection() : anyConnection()) {
       connection->submit(std::move(submission));
       return;
     }
     error = closedWith();
+    if (!error && wasRefused) error = submission.lastFailure;
     if (!error) error = Error(ErrorCode::NetworkException, "no broker is known");
   }
   failOnLoop(loop(), std::move(submission.call), std::move(error));

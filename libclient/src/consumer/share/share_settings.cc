@@ -31,7 +31,8 @@ Result<ShareSettings> ShareSettings::from(const Config& config) {
   ShareSettings settings;
   Problems problems;
   problems.take(client::clientSettings(config, ClientKind::Consumer, "klamm-share-consumer"), settings.client);
-  settings.client.fetchMaxIdle.reset();  // the broker would release the records that the application is working on
+  // An early close of a session's connection would release the records that the application is working on.
+  settings.client.connectionsMaxIdle = get(config::connectionsMaxIdleMs);
   for (const auto& [name, advice] : kConsumerGroupKeys) {
     if (config.has(name)) problems.add(std::string(name) + " cannot be set when using a share group: " + advice);
   }
