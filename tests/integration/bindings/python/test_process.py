@@ -288,7 +288,7 @@ def test_ctrl_c_interrupts_every_call(kafka, member, caplog):
     interrupt(lambda: producer.send_offsets_to_transaction(consumer.positions(), consumer.group_metadata()))
     for call in (producer.flush, producer.commit_transaction, producer.abort_transaction, producer.close):
         interrupt(call)
-    assert "not delivered" in caplog.text
+    assert "unacknowledged records, which will fail" in caplog.text
     for call in (consumer.poll, lambda: list(consumer), consumer.commit, lambda: consumer.partitions_for("unknown")):
         interrupt(call)
     for lookup in (consumer.committed, consumer.end_offsets):
