@@ -170,8 +170,8 @@ void Reconciler::applyAssignment() {
     callApplication([&] { assignment->assignor->onAssignment(assignment->assigned, assignment->member); });
 }
 
-/// As in Java, the next poll() repeats a call that a wakeup has interrupted. The partitions would otherwise be read
-/// without the listener's seek.
+/// The next poll() repeats a call that a wakeup has interrupted. The partitions would otherwise be read without the
+/// listener's seek.
 void Reconciler::reportAssignment(bool listenerMayContinue) {
   std::exception_ptr wakeup;
   if (const auto listener = listener_) {  // copied, like the partitions, because it may unsubscribe
