@@ -276,8 +276,8 @@ class ConsumerBackend(Backend):
             self.reader.raise_for_cancelled_poll()
         self.reader.finish(checked)
         # The library's default leaves out new partitions until the poll goes on, also for their listener's coroutine.
-        is_polls_listener = self._listeners.is_caller() and self.reader.is_polling()
-        if checked is None and (self.cursor.taken or is_polls_listener):
+        # During a close that is right, because their listener may have failed.
+        if checked is None and (self.cursor.taken or (self._listeners.is_caller() and not self.is_closing)):
             checked = self.reader.positions()
         return None if checked is None else partition_list(checked)
 

@@ -73,9 +73,6 @@ class Reader:
         self._thread: int | None = None  # that of the running poll
         self._blocked: tuple[ConsumerRecord, Exception] | None = None  # was put back, with what the decoder has raised
 
-    def is_polling(self) -> bool:
-        return self._thread is not None
-
     def is_polled_elsewhere(self) -> bool:
         return self._thread not in (None, threading.get_ident())
 
@@ -83,8 +80,10 @@ class Reader:
 
     def positions(self) -> Positions:
         """Returns the offsets after the records that were handed out."""
-        rows = _library.rows(c.consumer_positions, self._backend.handle)
-        return _library.offsets_in(rows) | first_offsets(self.cursor.taken)
+        offsets = _library.offsets_in(_library.rows(c.consumer_positions, self._backend.handle))
+        for partition in self.listeners.interrupted:  # its seek is still to come
+            offsets.pop(partition, None)
+        return offsets | first_offsets(self.cursor.taken)
 
     def finish(self, offsets: Positions | None = None) -> None:
         """Finishes all records, or those before an explicit commit, so that no later commit goes back to them."""

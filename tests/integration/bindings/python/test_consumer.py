@@ -159,6 +159,7 @@ def test_a_wakeup_before_the_listeners_seek_skips_no_record(member, committed, p
     with klamm.Consumer(member | {"auto.offset.reset": "latest"}) as consumer:
         consumer.subscribe(["t"], on_partitions_assigned=go_back, on_partitions_revoked=lambda _: consumer.commit())
         pytest.raises(errors.WakeupError, consumer.poll, 30)
+        assert not consumer.positions()
         consumer.commit()
         if polls_again:
             assert take(consumer, 3) == [7, 8, 9] and calls == [[T0], [T0]]
