@@ -133,10 +133,10 @@ class NodeHealthTest : public NetworkClientTest {
   FakeConnection* fetch_;
 };
 
-TEST_F(NodeHealthTest, AConsumerUsesItsOpenConnectionsForMetadataIfANewLoginIsRefused) {
+TEST_F(NodeHealthTest, AConsumerUsesItsOpenConnectionsIfANewLoginIsRefused) {
   settings_.generalMaxIdle = std::chrono::seconds(10);
-  const auto refuseNewConnection = [&](const char* name) {
-    send(kAnyNode, name);
+  const auto refuseNewConnection = [&](NodeId node, const char* name) {
+    send(node, name);
     loop_.advance(std::chrono::seconds(1));
     transport_.last().close(Error(ErrorCode::SaslAuthenticationFailed).asFatal());
     loop_.runPosted();
@@ -144,12 +144,12 @@ TEST_F(NodeHealthTest, AConsumerUsesItsOpenConnectionsForMetadataIfANewLoginIsRe
   general_->close(ErrorCode::Cancelled);
   loop_.advance(std::chrono::seconds(1));
 
-  refuseNewConnection("a");
-  fetch_->respond(fetch_->takeRequest(), MetadataResponse());
-  fetch_->close(ErrorCode::NetworkException);
-  loop_.runPosted();
-  refuseNewConnection("b");
-  EXPECT_EQ(ended_, (Ended{"a ok", "b SASL_AUTHENTICATION_FAILED"}));
+  for (const NodeId node : {kAnyNode, 1}) {
+    refuseNewConnection(node, "a");
+    fetch_->respond(fetch_->takeRequest(), MetadataResponse());
+  }
+  refuseNewConnection(2, "b");
+  EXPECT_EQ(ended_, (Ended{"a ok", "a ok", "b SASL_AUTHENTICATION_FAILED"}));
 }
 
 TEST_F(NodeHealthTest, AChangedAddressClosesEveryConnection) {

@@ -196,7 +196,7 @@ void BrokerConnection::sendLocked(Submission submission, FailedCalls& failedCall
                   .version = *version,
                   .stalledAt = stalledAt,
                   .call = std::move(submission.call),
-                  .anyNode = submission.anyNode,
+                  .anyNode = submission.isForAnyNode(),
                   .sentAt = now});
   startStallChecksLocked();
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
@@ -301,7 +301,7 @@ void BrokerConnection::drive() {
 /// On a ready connection, a call keeps its place in the line, unless another broker can serve it.
 TimePoint BrokerConnection::expiryLocked(const Submission& waiting) const {
   const TimePoint deadline = waiting.call->options().deadline;
-  return state_.isReady() && !waiting.anyNode ? deadline : std::min(deadline, waiting.waitsUntil);
+  return state_.isReady() && !waiting.isForAnyNode() ? deadline : std::min(deadline, waiting.waitsUntil);
 }
 
 void BrokerConnection::expireWaitingLocked(TimePoint now, FailedCalls& failedCalls) {
@@ -757,9 +757,10 @@ void BrokerConnection::handleLossLocked(const Error& reason, TimePoint now, Fail
 void BrokerConnection::rerouteOrFail(std::deque<Submission> waiting, const Error& callError, FailedCalls& failedCalls,
                                      std::vector<Submission>& rerouted) {
   // A client that closes this connection early has others; see SocketNetworkClient::loggedInConnection().
-  const bool hasOtherLogins = owner_.settings().generalMaxIdle && isAuthenticationFailure(callError);
+  const bool hasOtherLogins =
+      channel_ == Channel::General && owner_.settings().generalMaxIdle && isAuthenticationFailure(callError);
   for (Submission& submission : waiting) {
-    if (submission.anyNode && (!callError.fatal() || hasOtherLogins)) {
+    if ((submission.isForAnyNode() && !callError.fatal()) || hasOtherLogins) {
       submission.lastFailure = callError;
       rerouted.push_back(std::move(submission));
     } else {
@@ -795,7 +796,7 @@ void BrokerConnection::rerouteAnyNodeCalls(const Error& callError) {
   {
     MutexLock lock(mutex_);
     for (Submission& submission : std::exchange(waiting_, {})) {
-      if (submission.anyNode)
+      if (submission.isForAnyNode())
         unsent.push_back(std::move(submission));
       else
         waiting_.push_back(std::move(submission));

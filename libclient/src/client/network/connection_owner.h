@@ -26,9 +26,11 @@ class TlsReloader;
 /// A call that has not been sent yet.
 struct Submission {
   std::unique_ptr<Call> call = {};
-  bool anyNode = false;       ///< any broker can serve it
+  NodeId node = 0;            ///< the one that the caller has named
   TimePoint waitsUntil = {};  ///< for a connection; see CallOptions::timeout
   Error lastFailure = {};     ///< why the previously tried brokers were unreachable
+
+  [[nodiscard]] bool isForAnyNode() const noexcept { return node == kAnyNode; }
 };
 
 /// See NetworkStats. Threading: any thread.
@@ -68,7 +70,7 @@ class ConnectionOwner {
   virtual void onConnectionLost(NodeId node, const Error& reason) = 0;
   /// Called for a retriable error that another node might not give, before the call completes.
   virtual void onRequestRefused(NodeId node) = 0;
-  /// Reroutes an unsent kAnyNode call because this node is unreachable.
+  /// Reroutes an unsent kAnyNode call because this node is unreachable, or any call because its login was refused.
   virtual void submitElsewhere(Submission submission) = 0;
 };
 

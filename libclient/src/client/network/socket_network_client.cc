@@ -406,12 +406,13 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::anyConnection() {
 }
 
 /// Returns a ready connection of any channel, or null. After its password or certificate has changed, a consumer cannot
-/// open its general connection again. Its next refresh would then fail, whereas Java's uses the open connections.
-std::shared_ptr<BrokerConnection> SocketNetworkClient::loggedInConnection() const {
+/// open its general connections again. Its refreshes and lookups would then fail, whereas Java's use the open ones.
+std::shared_ptr<BrokerConnection> SocketNetworkClient::loggedInConnection(NodeId wanted) const {
   const std::vector<EligibleNode> nodes = candidates();
   // The coordinator's comes last, because a JoinGroup can block it for minutes.
   for (const Channel channel : {Channel::General, Channel::Fetch, Channel::Coordinator}) {
     for (const EligibleNode& node : nodes) {
+      if (wanted != kAnyNode && wanted != node.id) continue;
       const auto& connection = node.connections[static_cast<std::size_t>(channel)];
       if (connection && connection->state() == ConnectionState::State::Ready) return connection;
     }
@@ -434,8 +435,8 @@ void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<C
   Submission submission;
   submission.waitsUntil = loop().now() + call->options().timeout;
   submission.call = std::move(call);
-  submission.anyNode = node == kAnyNode;
-  if (submission.anyNode) {
+  submission.node = node;
+  if (submission.isForAnyNode()) {
     submitElsewhere(std::move(submission));
     return;
   }
@@ -457,7 +458,7 @@ void SocketNetworkClient::submitElsewhere(Submission submission) {
   }
   if (!error) {
     const bool wasRefused = isAuthenticationFailure(submission.lastFailure);
-    if (const auto connection = wasRefused ? loggedInConnection() : anyConnection()) {
+    if (const auto connection = wasRefused ? loggedInConnection(submission.node) : anyConnection()) {
       connection->submit(std::move(submission));
       return;
     }

@@ -100,7 +100,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   void checkAddressMap(const std::vector<Node>& nodes);
   [[nodiscard]] NodeId leastLoaded();
   [[nodiscard]] std::shared_ptr<BrokerConnection> anyConnection();
-  [[nodiscard]] std::shared_ptr<BrokerConnection> loggedInConnection() const;
+  [[nodiscard]] std::shared_ptr<BrokerConnection> loggedInConnection(NodeId wanted) const;
   /// Returns the reason for shutDown(), or no error before it.
   [[nodiscard]] Error closedWith() const;
   void addBootstrapLocked() KLAMM_REQUIRES(mutex_);
