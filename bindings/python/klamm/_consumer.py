@@ -92,8 +92,8 @@ class ConsumerBackend(Backend):
         """Joins the group for these topics, or all whose full name matches `pattern` (RE2), like Java's subscribe().
 
         The listeners get the partitions that move, and may seek and commit. They run during a poll, unsubscribe() or
-        close(), which raises their exceptions. on_partitions_lost defaults to on_partitions_revoked. If WakeupError ends
-        on_partitions_assigned, the next poll calls it again.
+        close(), which raises their exceptions. on_partitions_lost defaults to on_partitions_revoked.
+        If WakeupError ends on_partitions_assigned, the next poll calls it again.
         In klamm.aio they may be coroutines, and a poll waits for them even after its timeout.
 
         Raises KafkaError without group.id, and IllegalStateError after assign() or the other kind of subscription.
