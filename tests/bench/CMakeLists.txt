@@ -39,6 +39,10 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/share.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   klamm_test(bench.share LONG "share groups, compared with Java and Apache Kafka"
              TARGETS programs bench-klamm NEEDS kafka COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/share.py)
+  klamm_test(bench.incidents TIER bench TARGETS klamm-python NEEDS kafka confluent TIMEOUT 1200 PROPERTIES RESOURCE_LOCK private_kafka
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py --quick)
+  klamm_test(bench.incidents LONG "crashes, restarts and network faults, compared with librdkafka and Java"
+             TARGETS klamm-python NEEDS kafka confluent plots COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/incidents.py)
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.python LONG "the Python client, compared with confluent-kafka"

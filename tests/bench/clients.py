@@ -13,16 +13,18 @@ BATCH, LINGER_MS, IN_FLIGHT, BUFFER = 1_000_000, 5, 5, 32 * 1024 * 1024
 JAVA_SOURCE, JAVA_CLASSES = ROOT / "tests" / "bench" / "java" / "BenchClient.java", PEERS / "bench-java"
 
 
-def java_program():
-    """Returns the command line of the Java client, and compiles it if its source has changed."""
-    target = JAVA_CLASSES / "BenchClient.class"
-    if not target.exists() or target.stat().st_mtime <= JAVA_SOURCE.stat().st_mtime:
+def java_classes(source):
+    """Returns the folder with the classes of a Java file, and compiles the file if it has changed."""
+    target = JAVA_CLASSES / f"{source.stem}.class"
+    if not target.exists() or target.stat().st_mtime <= source.stat().st_mtime:
         JAVA_CLASSES.mkdir(parents=True, exist_ok=True)
-        run(
-            "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", kafka.LIBS / "*", "-d", JAVA_CLASSES, JAVA_SOURCE
-        )
+        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", kafka.LIBS / "*", "-d", JAVA_CLASSES, source)
+    return JAVA_CLASSES
+
+
+def java_program():
     # A broker's options, not a tool's quick-start options.
-    return kafka.java("BenchClient", heap="512m", log="broker", class_path=[JAVA_CLASSES])
+    return kafka.java("BenchClient", heap="512m", log="broker", class_path=[java_classes(JAVA_SOURCE)])
 
 
 def words(options, settings=None):

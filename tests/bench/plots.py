@@ -133,17 +133,22 @@ def add_caption(figure, run, text):
     figure.text(0.5, 0.05, f"{text}\n{shared} {run['date']}.{busy}", ha="center", fontsize=8, color="0.3")
 
 
+def set_style():
+    import matplotlib
+
+    matplotlib.rcParams.update(
+        {"font.size": 9, "axes.spines.top": False, "axes.spines.right": False, "figure.constrained_layout.use": True}
+    )
+
+
 def draw(results, out):
     """Returns (file, title) of each picture that was drawn."""
     try:
-        import matplotlib
         from matplotlib.figure import Figure
     except ImportError:
         print("bench: matplotlib is absent: no plots", file=sys.stderr)
         return []
-    matplotlib.rcParams.update(
-        {"font.size": 9, "axes.spines.top": False, "axes.spines.right": False, "figure.constrained_layout.use": True}
-    )
+    set_style()
     has_everyday = any(results.figures(case, client, "cpu_us") for case in cases.RATES for client in STYLES)
     pictures = [picture for picture in PICTURES if has_everyday or everyday not in picture]
     for file, _, plot, height in pictures:

@@ -21,6 +21,7 @@ import report
 import runner
 from cases import FRANZ, JAVA, LIBRDKAFKA, OURS
 from goals import MET, MISSED
+from incident import checker
 from results import Results
 
 RUN = {"date": "2026-11-21", "commit": "c0ffee", "processors": 2, "model": "x", "idle": 99, "versions": {OURS: "1"}}
@@ -240,6 +241,51 @@ class Rounds(WithResults):
             self.run_rounds([{"rate": 1}, SystemExit(130)])
         self.reopen()
         self.assertEqual(self.results.figures(FIRST, OURS, "rate"), [1])
+
+
+class IncidentChecker(unittest.TestCase):
+    # Six records on two partitions, each seen a second after it was due.
+    RECORDS = [checker.Record(n, n, n % 2, n // 2, n + 1) for n in range(6)]
+    GAP, REPEAT, SWAP = RECORDS[1:], RECORDS + RECORDS[-1:], RECORDS[2:] + RECORDS[:2]
+
+    def harm(self, **changes):
+        lists = dict.fromkeys(("acknowledged", "read", "copied", "stored", "stored_copies"), self.RECORDS)
+        return checker.harm(checker.History(**{"sent": 6, "failed": set(), **lists, **changes}))
+
+    def test_finds_each_kind_of_harm(self):
+        moved = [self.RECORDS[0]._replace(offset=9), *self.GAP]
+        for changes, expected in (
+            ({"stored": self.GAP}, {"lost": 1}),
+            ({"acknowledged": moved}, {"lost": 1}),
+            ({"acknowledged": self.GAP}, {"without a result": 1}),
+            ({"stored": self.REPEAT}, {"stored twice": 1}),
+            ({"stored": self.SWAP}, {"stored out of order": 2}),
+            ({"read": self.GAP}, {"skipped": 1}),
+            ({"read": []}, {"skipped": 6}),
+            ({"read": self.REPEAT}, {"read twice": 1}),
+            ({"read": self.SWAP}, {"read out of order": 2}),
+            ({"stored_copies": self.GAP}, {"not copied": 1}),
+            ({"stored_copies": self.REPEAT}, {"copied twice": 1}),
+            ({"stored_copies": self.SWAP}, {"copied out of order": 2}),
+            ({"restarts": 2}, {"restarts": 2}),
+            ({"is_stuck": True}, {"stuck": True}),
+        ):
+            with self.subTest(expected=expected):
+                self.assertEqual(self.harm(**changes), expected)
+
+    def test_a_record_that_has_failed_openly_is_no_harm(self):
+        lists = dict.fromkeys(("acknowledged", "read", "stored", "stored_copies"), self.GAP)
+        self.assertEqual(self.harm(failed={0}, **lists), {})
+
+    def test_only_repeats_are_excused_and_only_by_java_or_the_incident(self):
+        ours = {"read twice": 5, "lost": 1}
+        self.assertEqual(checker.avoidable(ours, {"lost": 1}, may_repeat=False), ours)
+        self.assertEqual(checker.avoidable(ours, {"read twice": 1}, may_repeat=False), {"lost": 1})
+        self.assertEqual(checker.avoidable(ours, {}, may_repeat=True), {"lost": 1})
+
+    def test_the_age_counts_first_sightings_since_the_incident_began(self):
+        before, late, again = (self.RECORDS[n]._replace(time=time) for n, time in ((0, 2.5), (5, 7), (4, 60)))
+        self.assertEqual(checker.age([before, *self.RECORDS[1:5], late, again], begin=3), (1, 2))
 
 
 if __name__ == "__main__":

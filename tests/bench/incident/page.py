@@ -1,0 +1,67 @@
+"""Makes the table and the plot of docs/bench/incidents.md. `results` has {client: Result} for each incident's name."""
+import cases
+import plots
+from report import table
+
+from . import catalog, clients
+
+STAGES = {"read": "Read by a group", "copied": "Copied exactly once"}
+STYLES = dict(zip(clients.ALL, (plots.STYLES[name] for name in (cases.OURS, cases.LIBRDKAFKA, cases.JAVA))))
+
+
+def worst(result, stage):
+    return result.ages[stage] and result.ages[stage].worst
+
+
+def seconds(figure):
+    return "-" if figure is None else f"{figure:.0f}" if figure >= 9.95 else f"{figure:.1f}"
+
+
+def is_better(theirs, ours):
+    """Returns whether the difference is more than what two runs of one client show."""
+    return bool(theirs and ours) and theirs < min(ours * 0.85, ours - 1)
+
+
+def describe_harm(harm):
+    singular = {("restarts", 1): "1 restart", ("stuck", True): "stuck"}
+    return ", ".join(singular.get((kind, count), f"{count:,} {kind}") for kind, count in harm.items())
+
+
+def cell(result, ours):
+    def figure(stage):
+        text = seconds(worst(result, stage))
+        return f"**{text}**" if is_better(worst(result, stage), worst(ours, stage)) else text
+
+    return " / ".join(map(figure, STAGES)) + (f"; *{describe_harm(result.harm)}*" if result.harm else "")
+
+
+def rows_of(results):
+    return [(incident.title, results[incident.name]) for incident in catalog.ALL if incident.name in results]
+
+
+def results_table(results, names):
+    def row(title, by_client):
+        return [title, *(cell(by_client[name], by_client.get(cases.OURS, by_client[name])) for name in names)]
+
+    return table(["longest delay in seconds: read / copied", *names], [row(*each) for each in rows_of(results)])
+
+
+def draw(results, path):
+    from matplotlib.figure import Figure
+
+    titles, rows = zip(*rows_of(results))
+    figure = Figure(figsize=(10, 8))
+    panels = figure.subplots(1, len(STAGES), sharex=True, sharey=True)
+    for axes, (stage, title) in zip(panels, STAGES.items()):
+        for shift, (client, (colour, _)) in zip((-0.26, 0, 0.26), STYLES.items()):
+            figures = [worst(row[client], stage) for row in rows]
+            places = [at + shift for at in range(len(rows))]
+            bars = axes.barh(places, [figure or 0 for figure in figures], 0.25, color=colour, label=client)
+            axes.bar_label(bars, [seconds(figure) if figure else "" for figure in figures], padding=2, fontsize=6.5)
+        axes.set(title=title, xlabel="longest delay of a record (s): shorter is better")
+        axes.set_axisbelow(True)
+        axes.grid(axis="x", color="0.9")
+    panels[0].set_yticks(range(len(titles)), titles)
+    panels[0].set_ylim(len(titles) - 0.4, -0.6)
+    panels[-1].legend(loc="upper right", frameon=False)
+    figure.savefig(path, dpi=110)
