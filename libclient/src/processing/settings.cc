@@ -72,13 +72,14 @@ Status checkOptions(const Options& options) {
   return problems.status();
 }
 
-/// Small fetches, because those in flight come on top of maxBufferedBytes. Large polls, because each wakes the workers.
-Config consumerConfig(const Config& given) {
+/// Fetches in flight come on top of maxBufferedBytes, so they are a small part of it. Polls are large, because each
+/// wakes the workers.
+Config consumerConfig(const Config& given, const Options& options) {
+  constexpr std::int64_t kMiB = 1024 * 1024;
   return Config{{"enable.auto.commit", false},
                 {"auto.commit.interval.ms", 1000},
                 {"max.poll.records", 10'000},
-                {"fetch.max.bytes", 1024 * 1024},
-                {"max.partition.fetch.bytes", 256 * 1024}}
+                {"fetch.max.bytes", std::clamp(options.maxBufferedBytes / 16, kMiB, 4 * kMiB)}}
       .merge(given);
 }
 
@@ -120,7 +121,7 @@ Result<Settings> Settings::from(const Config& given, Options options) {
   checked.add(checkOptions(options));
   if (options.threads == 0) options.threads = options.concurrency;
   Settings settings{.options = std::move(options)};
-  settings.consumer = consumerConfig(valid);
+  settings.consumer = consumerConfig(valid, settings.options);
   settings.producer = producerConfig(valid);
   const auto get = [&](auto key) { return settings.consumer.get(key, ClientKind::Consumer); };
   settings.group = get(config::groupId);

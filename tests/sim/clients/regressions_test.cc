@@ -974,6 +974,31 @@ TEST_F(ClientCases, NoHandlerStartsWhileARebalanceMayHaveTimedOut) {
   });
 }
 
+TEST_F(ClientCases, AParallelConsumerNeedsFewRoundTripsForABacklog) {
+  constexpr int kRecords = 1600;  // 16 MB
+  start({.brokers = 1});
+  int fetches = 0;
+  cluster_->onFetch = [&](const Request&, const FetchSession&) { ++fetches; };
+  play([&] {
+    for (const auto& [partitions, mostFetches] : {std::pair(1, 20), std::pair(8, 8)}) {
+      const std::string topic = "t" + std::to_string(partitions);
+      cluster_->createTopic(topic, partitions);
+      TextProducer producer(config({{"batch.size", "16384"}}));
+      for (int i = 0; i < kRecords; ++i)
+        producer.send({.topic = topic, .partition = i % partitions, .value = std::string(10'000, 'x')}, nullptr);
+      producer.flush();
+
+      fetches = 0;
+      int handled = 0;
+      ParallelConsumer<std::string, std::string> consumer(readerConfig({{"group.id", topic}}));
+      consumer.run({topic}, [&](const ConsumerRecord<std::string, std::string>&) {
+        if (++handled == kRecords) consumer.stop();
+      });
+      EXPECT_LE(fetches, mostFetches) << topic;
+    }
+  });
+}
+
 TEST_F(ClientCases, AParallelConsumerRenewsAnIdleOffsetEveryHour) {
   start({.brokers = 1});
   cluster_->createTopic("t", 1);
