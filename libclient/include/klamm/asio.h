@@ -135,7 +135,7 @@ auto asyncCommit(Consumer<K, V>& consumer, Token&& token) {
 }
 
 /// Like Consumer::close(), but it finishes the last records, and the listener may extend its revocation. Ignores
-/// cancellation.
+/// cancellation. Call it only once your loop has handled those records, because an automatic commit covers them.
 template <class K, class V, class Token>
 auto asyncClose(Consumer<K, V>& consumer, const CloseOptions& options, Token&& token) {
   return detail::closeWhenReady(consumer, options, std::forward<Token>(token));
