@@ -50,16 +50,16 @@ def play(cluster, incident, chosen_clients, options, versions):
     versions |= {team.client.name: version for team in run.teams for version in team.texts("version")}
     for name, result in results.items():
         show(name, result)
+        if incident is catalog.CONTROL and "stored twice" not in result.harm:
+            sys.exit(f"bench: the checker has found no duplicates, although {name} ran without idempotence")
     return results
 
 
 def failure(incident, results):
     """Returns why the run fails because of this incident, or None."""
-    if cases.OURS not in results:
+    if cases.OURS not in results or incident is catalog.CONTROL:
         return None
     ours, javas = results[cases.OURS].harm, results[cases.JAVA].harm if cases.JAVA in results else {}
-    if incident is catalog.CONTROL:
-        return None if "stored twice" in ours else "control: the checker has found no duplicates"
     harm = checker.avoidable(ours, javas, incident.may_repeat)
     return f"{incident.name}: Klamm has {page.describe_harm(harm)}" if harm else None
 

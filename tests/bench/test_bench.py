@@ -21,7 +21,8 @@ import report
 import runner
 from cases import FRANZ, JAVA, LIBRDKAFKA, OURS
 from goals import MET, MISSED
-from incident import checker
+from incident import checker, page
+from incident.run import Result
 from results import Results
 
 RUN = {"date": "2026-11-21", "commit": "c0ffee", "processors": 2, "model": "x", "idle": 99, "versions": {OURS: "1"}}
@@ -258,6 +259,7 @@ class IncidentChecker(unittest.TestCase):
             ({"stored": self.GAP}, {"lost": 1}),
             ({"acknowledged": moved}, {"lost": 1}),
             ({"acknowledged": self.GAP}, {"without a result": 1}),
+            ({"acknowledged": self.GAP, "failed": {0}}, {"not sent": 1}),
             ({"stored": self.REPEAT}, {"stored twice": 1}),
             ({"stored": self.SWAP}, {"stored out of order": 2}),
             ({"read": self.GAP}, {"skipped": 1}),
@@ -273,9 +275,13 @@ class IncidentChecker(unittest.TestCase):
             with self.subTest(expected=expected):
                 self.assertEqual(self.harm(**changes), expected)
 
-    def test_a_record_that_has_failed_openly_is_no_harm(self):
-        lists = dict.fromkeys(("acknowledged", "read", "stored", "stored_copies"), self.GAP)
-        self.assertEqual(self.harm(failed={0}, **lists), {})
+    def test_a_client_does_not_look_fast_because_its_late_records_never_arrive(self):
+        def result(seconds, harm):
+            return Result(harm, dict.fromkeys(("read", "copied"), checker.Age(seconds, seconds)), errors=0)
+
+        ours, hung, impatient = result(30, {}), result(2, {"not copied": 8}), result(2, {"not sent": 3})
+        self.assertEqual(page.cell(hung, ours), "**2.0** / never; *8 not copied*")
+        self.assertEqual(page.cell(impatient, ours), "never / never; *3 not sent*")
 
     def test_only_repeats_are_excused_and_only_by_java_or_the_incident(self):
         ours = {"read twice": 5, "lost": 1}

@@ -20,11 +20,6 @@ public class Programs {
   static String topic;
   static long count;
 
-  /** An error after which the program needs new clients. */
-  static class FatalException extends RuntimeException {
-    FatalException(Throwable cause) { super(cause); }
-  }
-
   static void report(String kind, Object text) {
     System.out.println(kind + " " + System.nanoTime() + " " + text.toString().replace('\n', ' '));
   }
@@ -83,15 +78,17 @@ public class Programs {
     try (var consumer = newConsumer()) {
       consumer.subscribe(List.of(topic));
       while (!stopping) {
+        ConsumerRecords<String, String> records;
         try {
-          var records = consumer.poll(POLL);
-          if (records.isEmpty()) continue;
-          handle.accept(consumer, records);
-          Thread.sleep(Integer.parseInt(options.get("pause.ms")));
+          records = consumer.poll(POLL);
         } catch (KafkaException error) {
           report("error", describe(error));
           Thread.sleep(POLL.toMillis());
+          continue;
         }
+        if (records.isEmpty()) continue;
+        handle.accept(consumer, records);
+        Thread.sleep(Integer.parseInt(options.get("pause.ms")));
       }
     }
   }
@@ -120,18 +117,10 @@ public class Programs {
     } catch (KafkaException error) {
       report("error", describe(error));
       for (var partition : records.partitions()) consumer.seek(partition, records.records(partition).get(0).offset());
-      abort(producer);
+      repeat(producer::abortTransaction);
       return;
     }
     records.forEach(record -> reportRecord("copied", record));
-  }
-
-  static void abort(Producer<String, String> producer) {
-    try {
-      repeat(producer::abortTransaction);
-    } catch (KafkaException | IllegalStateException error) {
-      throw new FatalException(error);
-    }
   }
 
   /** Repeats a call of a transaction until it no longer times out. */
@@ -189,7 +178,7 @@ public class Programs {
           case "copier" -> copier();
           default -> throw new IllegalArgumentException("unknown role " + args[0]);
         }
-      } catch (KafkaException | FatalException error) {
+      } catch (KafkaException | IllegalStateException error) {
         report("restart", describe(error));
         Thread.sleep(1000);
       }

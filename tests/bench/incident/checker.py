@@ -59,6 +59,7 @@ def harm_in_log(history):
     places |= {(number, partition, -1) for number, partition, _ in places}  # a duplicate's offset may be unknown
     return {
         "lost": sum(place(record) not in places for record in history.acknowledged),
+        "not sent": len(history.failed),
         "without a result": len(set(range(history.sent)) - history.failed - numbers(history.acknowledged)),
         "stored twice": count_repeats(history.stored),
         "stored out of order": count_reordered(history.stored),

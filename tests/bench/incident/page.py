@@ -1,4 +1,6 @@
 """Makes the table and the plot of docs/bench/incidents.md. `results` has {client: Result} for each incident's name."""
+import math
+
 import cases
 import plots
 from report import table
@@ -6,15 +8,21 @@ from report import table
 from . import catalog, clients
 
 STAGES = {"read": "Read by a group", "copied": "Copied exactly once"}
+MISSING = {"read": {"not sent", "lost", "skipped"}, "copied": {"not sent", "lost", "not copied"}}
 STYLES = dict(zip(clients.ALL, (plots.STYLES[name] for name in (cases.OURS, cases.LIBRDKAFKA, cases.JAVA))))
 
 
 def worst(result, stage):
+    """Returns the longest delay. It is infinite if a record never arrived, and None if nothing ran."""
+    if MISSING[stage] & result.harm.keys():
+        return math.inf
     return result.ages[stage] and result.ages[stage].worst
 
 
 def seconds(figure):
-    return "-" if figure is None else f"{figure:.0f}" if figure >= 9.95 else f"{figure:.1f}"
+    if figure in (None, math.inf):
+        return "never" if figure else "-"
+    return f"{figure:.0f}" if figure >= 9.95 else f"{figure:.2f}" if figure < 0.1 else f"{figure:.1f}"
 
 
 def is_better(theirs, ours):
@@ -46,18 +54,29 @@ def results_table(results, names):
     return table(["longest delay in seconds: read / copied", *names], [row(*each) for each in rows_of(results)])
 
 
+def bar_label(result, stage):
+    """Names harm only once, in the first panel that has a bar."""
+    stages = [name for name in STAGES if worst(result, name)]
+    if stage not in stages:
+        return ""
+    harm = f"   {describe_harm(result.harm)}" if result.harm and stage == stages[0] else ""
+    return seconds(worst(result, stage)) + harm
+
+
 def draw(results, path):
     from matplotlib.figure import Figure
 
     titles, rows = zip(*rows_of(results))
-    figure = Figure(figsize=(10, 8))
+    delays = [worst(result, stage) or 0 for row in rows for result in row.values() for stage in STAGES]
+    longest = 1.1 * max(filter(math.isfinite, delays))  # the length of "never"
+    figure = Figure(figsize=(10, 9))
     panels = figure.subplots(1, len(STAGES), sharex=True, sharey=True)
     for axes, (stage, title) in zip(panels, STAGES.items()):
         for shift, (client, (colour, _)) in zip((-0.26, 0, 0.26), STYLES.items()):
-            figures = [worst(row[client], stage) for row in rows]
+            lengths = [min(worst(row[client], stage) or 0, longest) for row in rows]
             places = [at + shift for at in range(len(rows))]
-            bars = axes.barh(places, [figure or 0 for figure in figures], 0.25, color=colour, label=client)
-            axes.bar_label(bars, [seconds(figure) if figure else "" for figure in figures], padding=2, fontsize=6.5)
+            bars = axes.barh(places, lengths, 0.25, color=colour, label=client)
+            axes.bar_label(bars, [bar_label(row[client], stage) for row in rows], padding=2, fontsize=6.5)
         axes.set(title=title, xlabel="longest delay of a record (s): shorter is better")
         axes.set_axisbelow(True)
         axes.grid(axis="x", color="0.9")

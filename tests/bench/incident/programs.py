@@ -3,7 +3,7 @@
 usage: programs.py klamm|librdkafka producer|member|copier TOPIC [KEY=VALUE...]
 
 The keys are rate, burst and pause.ms, and client settings that start with "producer." or "consumer.".
-A program runs until SIGTERM, and starts again with new clients after a fatal error.
+A program runs until SIGTERM, and starts again with new clients after a fatal error or a failed abort.
 It prints events as "KIND NANOSECONDS TEXT". A record's text is "DUE NUMBER PARTITION OFFSET".
 """
 import collections
@@ -121,7 +121,8 @@ class Librdkafka:
 
     def finish(self, consumer, topic, records):
         ends = {record.partition: record.offset + 1 for record in records}
-        consumer.store_offsets(offsets=[self.TopicPartition(topic, *end) for end in ends.items()])
+        with contextlib.suppress(self.Error):  # the partitions may be lost already
+            consumer.store_offsets(offsets=[self.TopicPartition(topic, *end) for end in ends.items()])
 
     def closing(self, consumer):
         return contextlib.closing(consumer)
@@ -176,12 +177,14 @@ class Programs:
             self.library.subscribe(consumer, self.topic)
             while not stopping.is_set():
                 try:
-                    if records := self.library.poll(consumer, limit):
-                        handle(consumer, records)
-                        time.sleep(int(self.options["pause.ms"]) / 1000)
+                    records = self.library.poll(consumer, limit)
                 except self.library.Error as error:
                     self.report_error(error)
                     time.sleep(POLL_SECONDS)
+                    continue
+                if records:
+                    handle(consumer, records)
+                    time.sleep(int(self.options["pause.ms"]) / 1000)
 
     def member(self):
         def handle(consumer, records):

@@ -24,7 +24,8 @@ class Program:
     """A process. Its events go to on_event(), on another thread. A line of its log is an event too."""
 
     def __init__(self, name, command, on_event):
-        self.name, self.on_event, self.may_end = name, on_event, name == "auditor"
+        self.name, self.on_event = name, on_event
+        self.expected_codes = {0} if name == "auditor" else set()
         output = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True, "errors": "replace"}
         self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, **output)
         self.reader = threading.Thread(target=self.read, daemon=True)
@@ -37,11 +38,11 @@ class Program:
                     self.on_event(Event(int(event[2]) / 1e9, self.name, event[1], event[3]))
                 else:
                     self.on_event(Event(time.monotonic(), self.name, "log", line.rstrip()))
-        if not self.may_end:
+        if self.process.returncode not in self.expected_codes:
             self.on_event(Event(time.monotonic(), self.name, "restart", f"exited with {self.process.returncode}"))
 
     def signal(self, number):
-        self.may_end = True
+        self.expected_codes |= {0, 128 + number, -number}  # a JVM exits with the second
         self.on_event(Event(time.monotonic(), self.name, "signal", number.name))
         self.process.send_signal(number)
 
@@ -205,11 +206,13 @@ class Run:
         for _, program in programs:
             program.signal(signal.SIGTERM)
         for team, program in programs:
-            team.is_stuck |= not program.await_end(1 if team.is_stuck else 60)
+            team.is_stuck |= not program.await_end(60)
 
     def stop_programs(self):
         self.stop(["producer"])
         self.await_teams(Team.is_drained)
+        if any(team.is_stuck for team in self.teams):
+            time.sleep(5)  # or their healthy programs would seem to skip the last records
         self.stop(self.teams[0].programs)
 
     def audit(self):
