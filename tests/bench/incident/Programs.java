@@ -178,7 +178,7 @@ public class Programs {
           case "copier" -> copier();
           default -> throw new IllegalArgumentException("unknown role " + args[0]);
         }
-      } catch (KafkaException | IllegalStateException error) {
+      } catch (RuntimeException error) {
         report("restart", describe(error));
         Thread.sleep(1000);
       }

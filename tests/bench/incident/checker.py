@@ -97,7 +97,7 @@ def harm(history):
 
 def age(records, begin):
     """Returns the Age of the records that were first seen after `begin`, or None if there are none."""
-    ages = [record.time - record.due for record in without_repeats(records or []) if record.time > begin]
+    ages = [record.time - record.due for record in without_repeats(records) if record.time > begin]
     return Age(statistics.median(ages), max(ages)) if ages else None
 
 

@@ -14,9 +14,10 @@ STYLES = dict(zip(clients.ALL, (plots.STYLES[name] for name in (cases.OURS, case
 
 def worst(result, stage):
     """Returns the longest delay. It is infinite if a record never arrived, and None if nothing ran."""
-    if MISSING[stage] & result.harm.keys():
-        return math.inf
-    return result.ages[stage] and result.ages[stage].worst
+    if stage not in result.ages:
+        return None
+    age = result.ages[stage]
+    return math.inf if not age or MISSING[stage] & result.harm.keys() else age.worst
 
 
 def seconds(figure):

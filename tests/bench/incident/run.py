@@ -16,7 +16,7 @@ RECOVERY_SECONDS = 150  # a client that has not caught up by then is stuck
 EVENT = re.compile(r"([a-z]+) (\d{9,}) (.*)")
 RECORD_KINDS = {"acknowledged", "read", "copied", "stored", "copy"}
 Event = collections.namedtuple("Event", "time program kind text")
-# `ages` has an Age or None for "acknowledged", "read" and "copied". `errors` counts what the application has seen.
+# `ages` has an Age or None for each of Team.stages(). `errors` counts what the application has seen.
 Result = collections.namedtuple("Result", "harm ages errors")
 
 
@@ -116,8 +116,8 @@ class Team:
 
     def stages(self):
         """Returns the kinds of event that each record must cause."""
-        readers = {"copied" if name == "copier" else "read" for name in self.incident.readers}
-        return {"acknowledged", *readers}
+        readers = ["copied" if name == "copier" else "read" for name in self.incident.readers]
+        return list(dict.fromkeys(["acknowledged", *readers]))
 
     def has_passed(self, moment):
         """Returns whether a record that was due after `moment` has come through, on every partition."""
@@ -134,7 +134,7 @@ class Team:
         return [event.text for event in self.events if event.kind == kind]
 
     def result(self, begin):
-        records = self.records | {stage: None for stage in {"read", "copied"} - self.stages()}
+        records = self.records | {stage: None for stage in ("read", "copied") if stage not in self.stages()}
         history = checker.History(
             sent=max(map(int, self.texts("sent")), default=0),
             failed={int(text.split()[1]) for text in self.texts("failed")},
@@ -146,7 +146,7 @@ class Team:
             restarts=len(self.texts("restart")),
             is_stuck=self.is_stuck,
         )
-        ages = {stage: checker.age(getattr(history, stage), begin) for stage in ("acknowledged", "read", "copied")}
+        ages = {stage: checker.age(getattr(history, stage), begin) for stage in self.stages()}
         return Result(checker.harm(history), ages, len(self.texts("error") + self.texts("failed")))
 
 
