@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Takes Klamm, librdkafka and Java through the same incidents on three nodes of Apache Kafka.
 
-A full run takes about 30 minutes. It writes the table and the plot of docs/bench/incidents.md, which describes the
+A full run takes about 35 minutes. It writes the table and the plot of docs/bench/incidents.md, which describes the
 method. It fails if Klamm loses or reorders a record, needs a restart, or repeats records where Java does not.
 """
 import os
@@ -75,7 +75,7 @@ def main():
 
     document, results, versions = Page("incidents.md", options), {}, {}
     if not document.is_trial:
-        plots.set_style()  # fails now if matplotlib is absent, not in half an hour
+        plots.set_style()  # fails now if matplotlib is absent, not at the end
     progress("starting Apache Kafka")
     with IncidentCluster() as cluster:
         cluster.start().create_topics(INTERNAL_TOPICS, SPREAD[:1], {"cleanup.policy": "compact"})

@@ -281,7 +281,7 @@ class IncidentChecker(unittest.TestCase):
 
         ours, hung, impatient = result(30, {}), result(2, {"not copied": 8}), result(2, {"not sent": 3})
         self.assertEqual(page.cell(hung, ours), "**2.0** / never; *8 not copied*")
-        self.assertEqual(page.cell(impatient, ours), "never / never; *3 not sent*")
+        self.assertEqual(page.cell(impatient, ours), "2.0 / 2.0; *3 not sent*")
 
     def test_only_repeats_are_excused_and_only_by_java_or_the_incident(self):
         ours = {"read twice": 5, "lost": 1}

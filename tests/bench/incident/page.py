@@ -8,12 +8,12 @@ from report import table
 from . import catalog, clients
 
 STAGES = {"read": "Read by a group", "copied": "Copied exactly once"}
-MISSING = {"read": {"not sent", "lost", "skipped"}, "copied": {"not sent", "lost", "not copied"}}
+MISSING = {"read": {"lost", "skipped"}, "copied": {"lost", "not copied"}}
 STYLES = dict(zip(clients.ALL, (plots.STYLES[name] for name in (cases.OURS, cases.LIBRDKAFKA, cases.JAVA))))
 
 
 def worst(result, stage):
-    """Returns the longest delay. It is infinite if a record never arrived, and None if nothing ran."""
+    """Returns the longest delay. It is infinite if an acknowledged record is missing, and None if nothing ran."""
     if stage not in result.ages:
         return None
     age = result.ages[stage]
@@ -26,9 +26,11 @@ def seconds(figure):
     return f"{figure:.0f}" if figure >= 9.95 else f"{figure:.2f}" if figure < 0.1 else f"{figure:.1f}"
 
 
-def is_better(theirs, ours):
-    """Returns whether the difference is more than what two runs of one client show."""
-    return bool(theirs and ours) and theirs < min(ours * 0.85, ours - 1)
+def is_better(peer, ours, stage):
+    """A client that gives up on its late records would otherwise look fast."""
+    if stage not in peer.ages or "not sent" in peer.harm:
+        return False
+    return worst(peer, stage) < min(worst(ours, stage) * 0.95, worst(ours, stage) - 0.5)
 
 
 def describe_harm(harm):
@@ -39,7 +41,7 @@ def describe_harm(harm):
 def cell(result, ours):
     def figure(stage):
         text = seconds(worst(result, stage))
-        return f"**{text}**" if is_better(worst(result, stage), worst(ours, stage)) else text
+        return f"**{text}**" if is_better(result, ours, stage) else text
 
     return " / ".join(map(figure, STAGES)) + (f"; *{describe_harm(result.harm)}*" if result.harm else "")
 
@@ -56,12 +58,14 @@ def results_table(results, names):
 
 
 def bar_label(result, stage):
-    """Names harm only once, in the first panel that has a bar."""
-    stages = [name for name in STAGES if worst(result, name)]
-    if stage not in stages:
-        return ""
-    harm = f"   {describe_harm(result.harm)}" if result.harm and stage == stages[0] else ""
-    return seconds(worst(result, stage)) + harm
+    """Names each kind of harm once: in the copier's panel if it is the copier's, or if no group has run."""
+
+    def stage_of(kind):
+        is_copiers = "copied" in kind or (kind == "stuck" and "not copied" in result.harm)
+        return "copied" if is_copiers or "read" not in result.ages else "read"
+
+    harm = {kind: count for kind, count in result.harm.items() if stage_of(kind) == stage}
+    return f"{seconds(worst(result, stage))}   {describe_harm(harm)}" if stage in result.ages else ""
 
 
 def draw(results, path):
@@ -70,15 +74,15 @@ def draw(results, path):
     titles, rows = zip(*rows_of(results))
     delays = [worst(result, stage) or 0 for row in rows for result in row.values() for stage in STAGES]
     longest = 1.1 * max(filter(math.isfinite, delays))  # the length of "never"
-    figure = Figure(figsize=(10, 9))
+    figure = Figure(figsize=(12, 10))
     panels = figure.subplots(1, len(STAGES), sharex=True, sharey=True)
     for axes, (stage, title) in zip(panels, STAGES.items()):
         for shift, (client, (colour, _)) in zip((-0.26, 0, 0.26), STYLES.items()):
             lengths = [min(worst(row[client], stage) or 0, longest) for row in rows]
             places = [at + shift for at in range(len(rows))]
             bars = axes.barh(places, lengths, 0.25, color=colour, label=client)
-            axes.bar_label(bars, [bar_label(row[client], stage) for row in rows], padding=2, fontsize=6.5)
-        axes.set(title=title, xlabel="longest delay of a record (s): shorter is better")
+            axes.bar_label(bars, [bar_label(row[client], stage) for row in rows], padding=2, fontsize=7)
+        axes.set(title=title, xlabel="longest delay of a record (s): shorter is better", xlim=(0, 1.6 * longest))
         axes.set_axisbelow(True)
         axes.grid(axis="x", color="0.9")
     panels[0].set_yticks(range(len(titles)), titles)
