@@ -174,7 +174,7 @@ class Run:
         self.incident.play(self)
         self.await_recovery()
         self.cluster.await_healthy()
-        time.sleep(3)
+        time.sleep(3)  # or the run could end before the clients notice that the preferred leaders are back
         self.await_recovery()
 
         self.stop_programs()
@@ -188,7 +188,7 @@ class Run:
             self.start(name)
         wait_until(lambda: all(team.active == names for team in self.teams), "all programs have records", 180)
         self.await_recovery()
-        time.sleep(3)
+        time.sleep(3)  # or records that the start has delayed could count towards the incident
 
     def await_teams(self, condition):
         """Marks the teams that do not meet the condition in time as stuck."""
