@@ -23,8 +23,8 @@ inline constexpr std::size_t kRequestOverhead = 512;
 /// Defaults are Kafka's. Threading: value type.
 struct ProducerSettings {
   static constexpr std::size_t kDefaultBatchSize = 16384;
-  /// A grown batch is split once it has lost its connection this many times.
-  static constexpr std::int32_t kLossesBeforeSplit = 2;
+  /// Later batches return to batch.size once a grown batch has lost its connection this many times.
+  static constexpr std::int32_t kDisconnectsBeforeSetback = 2;
 
   std::size_t batchSize = kDefaultBatchSize;
   bool adaptsBatchSize = false;        ///< batch.size is not set
@@ -53,10 +53,10 @@ struct ProducerSettings {
   bool roundRobin = false;            ///< partitioner.class named Kafka's RoundRobinPartitioner
   client::MetricsWindow metricsWindow = {};
 
-  /// Returns true if a batch that waits may exceed batchSize. One that is too large can break its connection. Without
-  /// idempotence, the retries would repeat records, and with too few of them it would fail before it is split.
+  /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large.
+  /// With too few retries, a request that breaks its connection would fail before its batches are sent in smaller ones.
   [[nodiscard]] bool growsBatches() const noexcept {
-    return adaptsBatchSize && idempotent && retries >= kLossesBeforeSplit;
+    return adaptsBatchSize && acks != Acks::None && retries >= kDisconnectsBeforeSetback;
   }
   /// Returns true if a failed record is logged when nobody reads its result. In a transaction, the commit reports it.
   [[nodiscard]] bool logsUnobserved() const noexcept { return !transactionalId; }

@@ -1,14 +1,11 @@
 // Batches that grow because batch.size is not set.
 
 #include <algorithm>
-#include <numeric>
 
 #include "unit/producer/sender_harness.h"
 
 namespace klamm::producer {
 namespace {
-
-using protocol::ListOffsetsRequest;
 
 /// Records have 1,000 bytes, so that 16 fit in batch.size.
 class Growth : public SenderHarness {
@@ -70,88 +67,43 @@ class Growth : public SenderHarness {
     return std::count_if(results.begin(), results.end(),
                          [end](const std::string& result) { return result.ends_with(end); });
   }
-  /// A batch of 40 records loses its response and is then too large. Its first part is out of order.
-  void loseResponseAndLowerLimit() {
-    open();
-    sendAll(40).fail(ErrorCode::NetworkException);
-    advance(200ms);
-    respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-    respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
-    answerSequence(40);
+  /// Returns the number of records in each pending request, and acknowledges them all.
+  std::vector<int> acknowledgePending() {
+    std::vector<TakenRequest> pending;
+    while (pendingRequestCount() > 0) pending.push_back(takeProduceRequest());
+    std::vector<int> sizes;
+    for (TakenRequest& taken : pending) {
+      sizes.push_back(static_cast<int>(onlyBatchOf(taken).values.size()));
+      respondWithSuccess(std::move(taken));
+    }
+    return sizes;
   }
-  /// Plays a broker that has the whole batch. No part may come back with a new sequence.
-  void refuseAllParts() {
-    for (advance(200ms); pendingRequestCount() > 0; advance(200ms)) {
-      TakenRequest part = takeProduceRequest();
-      ASSERT_EQ(onlyBatchOf(part).epoch, 0);
-      respondWithError(std::move(part), ErrorCode::OutOfOrderSequenceNumber);
+  /// Sends each of these batches while the earlier ones have no response.
+  void sendApart(std::initializer_list<int> sizes, std::int32_t partition = 0) {
+    for (const int records : sizes) {
+      fill(records, partition);
+      sender->drive();
+      advance(5ms);
     }
   }
-  void answerLookup(std::int32_t replicaId, std::int64_t offset, ErrorCode error = ErrorCode::None) {
-    auto lookup = network.take<ListOffsetsRequest>();
-    EXPECT_EQ(lookup.request.replicaId, replicaId);
-    protocol::ListOffsetsResponse response;
-    response.topics.push_back({.name = "t", .partitions = {{.errorCode = error, .offset = offset}}});
-    lookup.respond(response);
+  /// Ends the next attempts without a response.
+  void lose(int attempts, ErrorCode error) {
+    for (int i = 0; i < attempts; ++i) {
+      takeProduceRequest().fail(error);
+      advance(2s);
+    }
   }
-
-  /// Sends a batch of 17 records, and one of 40 after `pause`. Both are in flight.
-  std::pair<TakenRequest, TakenRequest> sendTwoApart(Duration pause) {
-    open();
-    respondWithSuccess(sendAll(60));
-    TakenRequest old = sendAll(17);
-    advance(pause);
-    return {std::move(old), sendAll(40)};
+  /// Returns the largest batch of a new backlog, once every size that failed is forgotten.
+  int largestBatchLater() {
+    advance(std::chrono::minutes(11));
+    stored = sent;
+    fill(8000);
+    sender->drive();
+    return std::ranges::max(serve());
   }
-  /// A batch of 40 records times out, and its first part is sent.
-  TakenRequest timeOutAndSplit() {
-    TakenRequest whole = sendAll(40);
-    advance(30s);
-    whole.fail(ErrorCode::RequestTimedOut);
-    advance(200ms);
-    TakenRequest part = takeProduceRequest();
-    EXPECT_EQ(onlyBatchOf(part).values.size(), 16U);
-    return part;
-  }
-  /// After a timeout and an election, the new leader rejects the first part as out of order. It has the records of
-  /// `epoch` up to `end`.
-  void splitAndElect(std::int32_t epoch, std::int64_t end) {
-    TakenRequest part = timeOutAndSplit();
-    metadata.setTopic("t", {2}, 5);
-    part.fail(ErrorCode::NetworkException);
-    advance(200ms);
-    respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
-    auto lookup = network.take<protocol::OffsetForLeaderEpochRequest>();
-    EXPECT_EQ(lookup.request.topics.at(0).partitions.at(0).leaderEpoch, 3);
-    protocol::OffsetForLeaderEpochResponse response;
-    response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = epoch, .endOffset = end}}});
-    lookup.respond(response);
-  }
-  void answerSequence(std::int32_t last) {
-    protocol::DescribeProducersResponse response;
-    response.topics.push_back(
-        {.name = "t", .partitions = {{.activeProducers = {{.producerId = 7000, .lastSequence = last}}}}});
-    network.take<protocol::DescribeProducersRequest>().respond(response);
-  }
-  /// Has one record acknowledged at offset 10 in leader epoch 3.
-  void openInEpoch3() {
-    open();
-    metadata.setTopic("t", {1}, 3);
-    send("second");
-    advance(5ms);
-    respondWithSuccess(takeProduceRequest(), 10);
-    results.clear();
-  }
-  /// A batch whose first record is too large may be stored. Returns the part after that record.
-  TakenRequest rejectFirstPart() {
-    open();
-    EXPECT_TRUE(append(std::string(31'000, 'x')));
-    respondWithError(sendAll(25), ErrorCode::NotLeaderOrFollower);
-    advance(200ms);
-    respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-    respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-    EXPECT_EQ(resultsEndingIn("!MESSAGE_TOO_LARGE"), 1);
-    return takeProduceRequest();
+  void turnOffIdempotence() {
+    settings.idempotent = false;
+    settings.acks = Acks::Leader;
   }
 
   int sent = 0;
@@ -189,11 +141,11 @@ TEST_F(Growth, ABatchIsSentAtBatchSizeUnlessARequestHasJustLeft) {
   EXPECT_EQ(nextSentBatch().values.size(), 34U);
 }
 
-TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutIdempotence) {
+TEST_F(Growth, NothingGrowsWithAFixedBatchSizeOrWithoutResponsesOrRetries) {
   EXPECT_EQ(settings.maxBatchSize(), 1'000'000U);
   EXPECT_EQ(producerSettings(Config().set("batch.size", "16384"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("acks", "0"), {})->maxBatchSize(), 16384U);
-  EXPECT_EQ(producerSettings(Config().set("acks", "1"), {})->maxBatchSize(), 16384U);
+  EXPECT_EQ(producerSettings(Config().set("acks", "1"), {})->maxBatchSize(), 1'000'000U);
   EXPECT_EQ(producerSettings(Config().set("retries", "1"), {})->maxBatchSize(), 16384U);
   EXPECT_EQ(producerSettings(Config().set("max.request.size", "100000"), {})->maxBatchSize(), 99'488U);
 }
@@ -303,253 +255,127 @@ TEST_F(Growth, ALaterAcknowledgementDoesNotProveThatABatchIsStored) {
   advance(200ms);
   takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   advance(1s);
-  refuseAllParts();
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
 }
 
-TEST_F(Growth, AStoredBatchThatIsThenTooLargeSucceedsOnceItIsReplicated) {
-  loseResponseAndLowerLimit();
-  answerLookup(-2, 41);
-  answerLookup(-1, 1);
-  EXPECT_TRUE(results.empty()) << "the followers do not have it yet";
-  advance(200ms);
-  answerLookup(-1, 41);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
-  send("next");
-  advance(5ms);
-  const SentBatch batch = nextSentBatch();
-  EXPECT_EQ(batch.sequence, 41);
-  EXPECT_EQ(batch.epoch, 0);
+TEST_F(Growth, ABatchThatMayBeStoredIsRetriedUnchangedAndGetsItsOffsets) {
+  open();
+  sendApart({40});
+  lose(2, ErrorCode::RequestTimedOut);
+  lose(3, ErrorCode::NetworkException);
+  TakenRequest again = takeProduceRequest();
+  EXPECT_EQ(onlyBatchOf(again).values.size(), 40U);
+  EXPECT_EQ(onlyBatchOf(again).sequence, 1);
+  respondWithSuccess(std::move(again), 1);
+  ASSERT_EQ(results.size(), 40U);
+  EXPECT_EQ(results.back(), valueOf(39) + "@40");
 }
 
-TEST_F(Growth, PartsThatMayBeStoredAreNotWrittenAgainUnderANewTopicId) {
-  loseResponseAndLowerLimit();
-  metadata.setTopic("t", {1}, 0, Uuid{2, 2});
-  answerLookup(-2, 41);
-  advance(1s);
-  refuseAllParts();
-  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
+TEST_F(Growth, LaterBatchesReturnToBatchSizeAfterATimeoutOrTwoDisconnects) {
+  const auto nextBatchAfter = [this](int attempts, ErrorCode error) {
+    open(2);
+    sendApart({40});
+    lose(attempts - 1, error);
+    takeProduceRequest().fail(error);
+    sendApart({40}, 1);
+    const std::size_t records = nextSentBatch().values.size();
+    TearDown();
+    return records;
+  };
+  EXPECT_EQ(nextBatchAfter(1, ErrorCode::RequestTimedOut), 16U);
+  EXPECT_EQ(nextBatchAfter(2, ErrorCode::NetworkException), 16U);
 }
 
-TEST_F(Growth, AStoredBatchThatIsLostWithItsLeaderIsSentAgain) {
-  loseResponseAndLowerLimit();
-  answerLookup(-2, 41);
-  answerLookup(-1, -1, ErrorCode::FencedLeaderEpoch);
-  serve(16);
-  EXPECT_EQ(stored, 40);
-  EXPECT_EQ(resultsEndingIn("@-1"), 0);
-}
-
-TEST_F(Growth, ALeaderWhoseHighWatermarkNeverMovesIsAskedToStoreTheBatchAgain) {
-  loseResponseAndLowerLimit();
-  answerLookup(-2, 41);
-  answerLookup(-1, 1);
-  advance(30s);
-  answerLookup(-1, 1);
-  serve(16);
-  EXPECT_EQ(stored, 40);
-}
-
-TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
-  auto [old, grown] = sendTwoApart(5s);
-  advance(116s);
-  old.fail(ErrorCode::NetworkException);
-  grown.fail(ErrorCode::NetworkException);
-  advance(200ms);
+TEST_F(Growth, ARejectionIsDefiniteAfterALostResponse) {
+  open();
+  sendApart({40});
+  lose(1, ErrorCode::NetworkException);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-  refuseAllParts();
-  EXPECT_EQ(results.size(), 60U + 17U + 40U);
-}
-
-TEST_F(Growth, PartsThatMayBeStoredBehindAFailedPartAreNotWrittenAgain) {
-  TakenRequest second = rejectFirstPart();
-  respondWithError(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
-  answerSequence(26);
-  answerLookup(-2, 27);
-  answerLookup(-1, 27);
-  EXPECT_EQ(resultsEndingIn("@-1"), 25);
-  EXPECT_EQ(pendingRequestCount(), 0U);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
+  EXPECT_EQ(serve(), (std::vector{16, 16, 8}));
+  EXPECT_EQ(results.back(), valueOf(39) + "@40");
 }
 
 TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
-  TakenRequest second = rejectFirstPart();
-  EXPECT_EQ(onlyBatchOf(second).sequence, 1) << "only this sequence tells whether the whole was stored";
-  respondWithSuccess(std::move(second), 1);
-  const SentBatch third = nextSentBatch();
-  EXPECT_EQ(third.values.front(), valueOf(16));
-  EXPECT_EQ(third.epoch, 1);
-  EXPECT_EQ(third.sequence, 0);
-}
-
-TEST_F(Growth, APartNeverGetsTheSequencesOfAnotherThatMayBeStored) {
   open();
-  timeOutAndSplit().fail(ErrorCode::NetworkException);
+  EXPECT_TRUE(append(std::string(31'000, 'x')));
+  respondWithError(sendAll(25), ErrorCode::NotLeaderOrFollower);
   advance(200ms);
-  respondWithError(takeProduceRequest(), ErrorCode::InvalidTimestamp);
-  TakenRequest second = takeProduceRequest();
-  EXPECT_EQ(onlyBatchOf(second).sequence, 17);
-  respondWithError(std::move(second), ErrorCode::OutOfOrderSequenceNumber);
-  EXPECT_EQ(results.size(), 40U);
-  EXPECT_EQ(pendingRequestCount(), 0U);
-}
-
-TEST_F(Growth, PartsAreNotWrittenAgainAfterARejectedRetryThatMayBeStored) {
-  open();
-  respondWithSuccess(sendAll(60));
-  TakenRequest small = sendAll(17);
-  advance(5ms);
-  TakenRequest grown = sendAll(40);
-  small.fail(ErrorCode::NetworkException);
-  grown.fail(ErrorCode::NetworkException);
-  advance(200ms);
-  respondWithError(takeProduceRequest(), ErrorCode::TopicAuthorizationFailed);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-  refuseAllParts();
-  EXPECT_EQ(results.size(), 60U + 17U + 40U);
-}
-
-TEST_F(Growth, AStoredBatchSucceedsAlthoughALaterOneHasFailed) {
-  open();
-  respondWithSuccess(sendAll(60), 1);
-  TakenRequest grown = sendAll(40);
-  send("too large");
-  advance(5ms);
-  TakenRequest later = takeProduceRequest();
-  respondWithError(std::move(grown), ErrorCode::RequestTimedOut);
-  respondWithError(std::move(later), ErrorCode::MessageTooLarge);
-  advance(200ms);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
-  answerSequence(100);
-  answerLookup(-2, 101);
-  answerLookup(-1, 101);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+  serve();
+  EXPECT_EQ(resultsEndingIn("!MESSAGE_TOO_LARGE"), 1);
+  EXPECT_EQ(stored, 25);
 }
 
-/// A broker that has forgotten the producer learns it again from a marker, or from an old batch that it copies.
-TEST_F(Growth, PartsFailIfTheLeaderExpectsAnEarlierSequence) {
-  openInEpoch3();
-  respondWithError(timeOutAndSplit(), ErrorCode::OutOfOrderSequenceNumber);
-  answerSequence(0);
-  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
-}
-
-TEST_F(Growth, AStoredBatchSucceedsWithoutThePermissionToRead) {
+TEST_F(Growth, NothingGrowsAfterTheBrokerHasRefusedABatchToTheEnd) {
+  settings.retries = 3;
   open();
-  respondWithError(timeOutAndSplit(), ErrorCode::OutOfOrderSequenceNumber);
-  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::TopicAuthorizationFailed);
-  answerLookup(-2, 41);
-  answerLookup(-1, 41);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+  sendApart({40});
+  lose(4, ErrorCode::NetworkException);
+  EXPECT_EQ(resultsEndingIn("!NETWORK_EXCEPTION"), 40);
+  EXPECT_EQ(largestBatchLater(), 16);
+
+  ASSERT_TRUE(append(std::string(50'000, 'x')));
+  sender->drive();
+  respondWithSuccess(takeProduceRequest());
+  EXPECT_EQ(largestBatchLater(), 990) << "the broker has since taken a larger request";
 }
 
-TEST_F(Growth, AfterAQuietDayPartsFailUnlessTheLeaderConfirmsThem) {
-  open();
-  advance(std::chrono::hours(24));
-  respondWithError(timeOutAndSplit(), ErrorCode::OutOfOrderSequenceNumber);
-  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::TopicAuthorizationFailed);
-  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
-}
-
-TEST_F(Growth, AStoredBatchSucceedsAfterACleanElection) {
-  openInEpoch3();
-  splitAndElect(3, 51);
-  answerSequence(41);
-  answerLookup(-2, 51);
-  answerLookup(-1, 51);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
-}
-
-TEST_F(Growth, AStoredBatchSucceedsAfterACleanElectionThatWentUnnoticed) {
-  openInEpoch3();
-  splitAndElect(3, 10);  // the record at offset 10 is from epoch 4
-  answerSequence(41);
-  answerLookup(-2, 60);
-  answerLookup(-1, 60);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
-}
-
-TEST_F(Growth, ALaterSequenceProvesABatchIfAnOlderRecordHasSurvived) {
-  openInEpoch3();
-  respondWithSuccess(sendAll(17), 11);
-  splitAndElect(3, 11);
-  answerSequence(70);
-  answerLookup(-2, 80);
-  answerLookup(-1, 80);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
-}
-
-TEST_F(Growth, PartsFailIfAnUncleanElectionHasLostEarlierRecords) {
-  openInEpoch3();
-  splitAndElect(3, 10);
-  answerSequence(0);
-  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
-  send("next");
-  advance(5ms);
-  EXPECT_EQ(nextSentBatch().epoch, 1);
-}
-
-TEST_F(Growth, PartsFailIfTheNewLeaderHasOtherRecordsInPlaceOfTheEarlierOnes) {
-  openInEpoch3();
-  splitAndElect(2, 1000);
-  answerSequence(50);  // a leader without any of its records accepts a batch that overtakes
-  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
-}
-
-TEST_F(Growth, OneDisconnectRetriesABatchUnchangedAndTheSecondSplitsIt) {
-  open();
-  sendAll(40).fail(ErrorCode::NetworkException);
-  for (int refused = 0; refused < 2; ++refused) {  // these attempts are never written
-    advance(1s);
-    network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
+TEST_F(Growth, BatchesGrowAgainAfterTimeoutsHaveClosedTheirConnection) {
+  turnOffIdempotence();
+  settings.retries = 3;
+  open(2);
+  respondWithSuccess(sendAll(60));
+  sendApart({30}, 0);
+  sendApart({30}, 1);
+  for (int attempt = 0; attempt < 4; ++attempt) {
+    ASSERT_EQ(pendingRequestCount(), 2U);
+    TakenRequest first = takeProduceRequest();
+    TakenRequest second = takeProduceRequest();
+    first.fail(ErrorCode::RequestTimedOut);
+    clock.advance(500ms);  // the retries must not share a request
+    second.fail(ErrorCode::NetworkException);
+    advance(2s);
   }
-  advance(1s);
-  TakenRequest again = takeProduceRequest();
-  EXPECT_EQ(onlyBatchOf(again).values.size(), 40U);
-  again.fail(ErrorCode::NetworkException);
-  advance(1s);
-  EXPECT_EQ(serve(), (std::vector{16, 16, 8}));
+  EXPECT_EQ(results.size(), 120U);
+  EXPECT_EQ(largestBatchLater(), 990);
 }
 
-TEST_F(Growth, OneTimeoutSplitsEveryBatchInFlightAndThePartsFillTheWindow) {
+TEST_F(Growth, WithoutIdempotenceANewSizeGoesAloneAndAnAcceptedOneFillsAllSlots) {
+  turnOffIdempotence();
   open();
-  respondWithSuccess(sendAll(64));
-  respondWithSuccess(sendAll(200));
-  stored = sent;
-  TakenRequest first = sendAll(160);
-  advance(5ms);
-  TakenRequest second = sendAll(32);
-  first.fail(ErrorCode::RequestTimedOut);
-  second.fail(ErrorCode::NetworkException);
-  advance(200ms);
-  ASSERT_EQ(pendingRequestCount(), 1U) << "the whole may be stored";
-  TakenRequest part = takeProduceRequest();
-  clock.advance(2s);
-  respondWithSuccess(std::move(part));
-  stored += 16;
-  EXPECT_EQ(pendingRequestCount(), 5U);
-  while (pendingRequestCount() > 0) {
-    TakenRequest taken = takeProduceRequest();
-    ASSERT_EQ(onlyBatchOf(taken).values.size(), 16U);
-    EXPECT_EQ(onlyBatchOf(taken).sequence, 1 + stored);
-    stored += 16;
-    clock.advance(2s);
-    respondWithSuccess(std::move(taken));
-  }
-  EXPECT_EQ(stored, sent);
+  sendApart({60, 50});
+  EXPECT_EQ(acknowledgePending(), std::vector{60});
+  sendApart({50, 50, 50, 50});
+  EXPECT_EQ(acknowledgePending(), std::vector(5, 50));
 }
 
-TEST_F(Growth, ANewLeaderGetsTheWholeBatchAfterATimeout) {
+TEST_F(Growth, WithoutIdempotenceASizeGoesAloneUntilItsOwnLinkHasCarriedIt) {
+  turnOffIdempotence();
+  open(2);
+  respondWithSuccess(sendAll(60));
+  metadata.setTopic("t", {1, 2}, 1);
+  sendApart({50, 40}, 1);
+  EXPECT_EQ(acknowledgePending(), std::vector{50});
+}
+
+TEST_F(Growth, WithoutIdempotenceATopicLimitBelowBatchSizeReordersNothing) {
+  turnOffIdempotence();
   open();
-  TakenRequest whole = sendAll(40);
-  advance(30s);
-  whole.fail(ErrorCode::RequestTimedOut);
-  metadata.setTopic("t", {2}, 1);
-  EXPECT_EQ(serve(), std::vector{40});
+  sendApart({10, 2});
+  serve(4);
+  EXPECT_EQ(stored, 12);
 }
 
 TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedWholeSoThatItCanGetANewSequence) {
-  auto [old, grown] = sendTwoApart(100s);
+  open();
+  respondWithSuccess(sendAll(60));
+  TakenRequest old = sendAll(17);
+  advance(100s);
+  TakenRequest grown = sendAll(40);
   advance(19950ms);
   old.fail(ErrorCode::RequestTimedOut);
   grown.fail(ErrorCode::NetworkException);
@@ -559,38 +385,6 @@ TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedWholeSoThatItCanGetANewSequence) 
   advance(1s);
   serve();
   EXPECT_EQ(stored, sent);
-}
-
-TEST_F(Growth, ABatchIsRetriedWholeIfAnEarlierOneExpiredBeforeItsRequestTimedOut) {
-  auto [old, grown] = sendTwoApart(100s);
-  advance(21s);
-  old.fail(ErrorCode::RequestTimedOut);
-  grown.fail(ErrorCode::RequestTimedOut);
-  advance(200ms);
-  EXPECT_EQ(nextSentBatch().values.size(), 40U) << "parts would fail, whether the broker has both batches or neither";
-}
-
-TEST_F(Growth, AStoredBatchSucceedsOnceAnAcknowledgementHasClosedTheGapBeforeIt) {
-  open();
-  respondWithSuccess(sendAll(60), 1);
-  TakenRequest old = sendAll(17);
-  advance(100s);
-  send("small");
-  advance(10ms);
-  TakenRequest small = takeProduceRequest();
-  TakenRequest grown = sendAll(40);
-  advance(21s);
-  for (TakenRequest* lost : {&old, &small, &grown}) lost->fail(ErrorCode::RequestTimedOut);
-  advance(31s);
-  takeProduceRequest().fail(ErrorCode::RequestTimedOut);
-  advance(1s);
-  respondWithSuccess(takeProduceRequest(), 78);
-  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
-  ASSERT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 0);
-  answerSequence(118);
-  answerLookup(-2, 119);
-  answerLookup(-1, 119);
-  EXPECT_EQ(resultsEndingIn("@-1"), 40);
 }
 
 TEST_F(Growth, AnInvalidRecordFailsNoMoreRecordsThanBatchSizeHolds) {

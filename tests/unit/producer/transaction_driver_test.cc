@@ -93,20 +93,6 @@ class Transactions : public SenderHarness {
     if (addsPartition) respondToAdd();
     return respondToProduce();
   }
-  /// A grown batch of 40 records times out. Returns its first part.
-  TakenRequest splitAfterTimeout() {
-    settings.adaptsBatchSize = true;
-    settings.reservesIncrementally = true;
-    open(2);
-    produce();
-    for (int i = 0; i < 40; ++i) append(std::string(1000, 'x'));
-    sender->drive();
-    advance(30s);
-    takeProduceRequest().fail(ErrorCode::RequestTimedOut);
-    EXPECT_EQ(call(Call::Commit), kPending);
-    advance(200ms);
-    return takeProduceRequest();
-  }
   void endAndBegin(Call how) {
     EXPECT_EQ(call(how), kPending);
     respondToEnd();
@@ -498,42 +484,19 @@ TEST_F(Transactions, WaitingForMarkersDoesNotUseUpRetries) {
   EXPECT_EQ(respondToProduce(), "7/5/0");
 }
 
-TEST_F(Transactions, CommitsThePartsOfABatchThatTimedOut) {
-  respondWithSuccess(splitAfterTimeout());
-  EXPECT_EQ(respondToProduce(), "7/5/17");
-  EXPECT_EQ(respondToProduce(), "7/5/33");
+TEST_F(Transactions, CommitsAGrownBatchThatTimedOut) {
+  settings.adaptsBatchSize = true;
+  settings.reservesIncrementally = true;
+  open(2);
+  produce();
+  for (int i = 0; i < 40; ++i) append(std::string(1000, 'x'));
+  sender->drive();
+  advance(30s);
+  takeProduceRequest().fail(ErrorCode::RequestTimedOut);
+  EXPECT_EQ(call(Call::Commit), kPending);
+  advance(200ms);
+  EXPECT_EQ(respondToProduce(), "7/5/1");
   EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
-}
-
-TEST_F(Transactions, CommitsABatchThatArrivedLateOnceItIsReplicated) {
-  respondWithError(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
-  protocol::DescribeProducersResponse producers;
-  producers.topics.push_back(
-      {.name = "t", .partitions = {{.activeProducers = {{.producerId = 7, .producerEpoch = 5, .lastSequence = 40}}}}});
-  network.take<protocol::DescribeProducersRequest>().respond(producers);
-  protocol::ListOffsetsResponse response;
-  response.topics.push_back({.name = "t", .partitions = {{.offset = 41}}});
-  for (int i = 0; i < 2; ++i) network.take<protocol::ListOffsetsRequest>().respond(response);
-  EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
-}
-
-TEST_F(Transactions, MustAbortUnlessTheLeaderConfirmsASplitBatch) {
-  respondWithError(splitAfterTimeout(), ErrorCode::OutOfOrderSequenceNumber);
-  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::TopicAuthorizationFailed);
-  EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable);
-}
-
-TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {
-  TakenRequest part = splitAfterTimeout();
-  metadata.setTopic("t", {2, 2}, 1);
-  respondWithError(std::move(part), ErrorCode::NotLeaderOrFollower);
-  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
-  protocol::OffsetForLeaderEpochResponse response;
-  response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = 0, .endOffset = 0}}});
-  network.take<protocol::OffsetForLeaderEpochRequest>().respond(response);
-  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::UnsupportedVersion);
-  EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable);
-  EXPECT_EQ(results.size(), 41U);
 }
 
 TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {

@@ -7,7 +7,6 @@
 #include <compare>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -115,11 +114,8 @@ struct Batch {
   std::uint64_t sequencedIndex = 0;  ///< among the partition's sequenced batches
   ProducerIdentity encodedIdentity = {};
   std::int32_t encodedSequence = record::kNoSequence;
-  bool maybeWritten = false;  ///< an earlier attempt of this sequence may have been stored
-  /// If this is a part of a grown batch that may have been stored, the last sequence of that batch.
-  std::optional<std::int32_t> wholeEnd = {};
-  std::int32_t shift = 0;   ///< how far this part's sequence was lowered, to take the place of a rejected part
-  std::int32_t losses = 0;  ///< attempts of this grown batch that were written and got no response
+  bool maybeWritten = false;     ///< an earlier attempt of this sequence may have been stored
+  std::int32_t disconnects = 0;  ///< consecutive attempts of this grown batch at which the connection was closed
   ScopedCount awaitsCompression = {};
   std::int32_t attempts = 0;
   std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
@@ -127,7 +123,6 @@ struct Batch {
   Error lastFailure = {};           ///< the reason for the last retry
   TimePoint drainedAt = {};
   TimePoint retryAt = {};
-  std::int32_t attemptedLeader = -1;
   std::int32_t attemptedLeaderEpoch = -1;  ///< always -1 before Kafka 2.4
   Uuid topicId = {};                       ///< the topic id used in the last attempt
 

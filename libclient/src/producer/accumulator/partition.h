@@ -92,43 +92,10 @@ struct PartitionSequences {
   /// abandoned one.
   std::optional<std::int32_t> unresolved = {};
   std::int64_t ackedProducerId = record::kNoProducerId;  ///< producer id of the last acknowledged batch, in any epoch
-  bool rewrite = false;      ///< restart the sequences; without transactions, at the next epoch
-  bool isRecreated = false;  ///< the rewrite is due to a new topic with the same name
+  bool rewrite = false;  ///< restart the sequences; without transactions, at the next epoch
 
   /// Returns true if `sequence` directly follows the last acknowledged one.
   [[nodiscard]] bool isNext(std::int32_t sequence) const noexcept;
-};
-
-/// A replicated part of the log that has the producer's earlier records. Threading: value type.
-struct AcknowledgedEnd {
-  std::int64_t offset = -1;  ///< the offset after it; -1 if unknown
-  client::NodeId leader = -1;
-  std::int32_t leaderEpoch = -1;  ///< a lower bound: a Produce response does not say that its leader has a new epoch
-  std::int64_t firstOffset = -1;  ///< the first value of `offset` with this epoch
-
-  void moveTo(std::int64_t end, client::NodeId node, std::int32_t epoch) noexcept {
-    if (epoch != leaderEpoch || firstOffset < 0) firstOffset = end;
-    offset = end;
-    leader = node;
-    leaderEpoch = epoch;
-  }
-};
-
-/// A wait until the leader has replicated its log up to `end`. Threading: value type.
-struct ReplicationWait {
-  enum class Step : std::uint8_t {
-    Epoch,     ///< after an election: does the leader still have the last acknowledged record?
-    Sequence,  ///< what is the leader's last sequence?
-    Offsets,   ///< the log end offset, and then the high watermark
-  };
-  BatchOrder order = {};  ///< of the batch that waits
-  client::NodeId leader = -1;
-  std::int32_t leaderEpoch = -1;
-  Step step = Step::Offsets;
-  bool hasLastRecord = true;    ///< no election has lost the last acknowledged record
-  bool hasOlderRecord = false;  ///< the leader has kept one of the producer's records, so it has checked each sequence
-  std::int64_t end = -1;        ///< the leader's log end offset; -1 until known
-  TimePoint lookUpAt = {};      ///< max() while a lookup is in flight
 };
 
 /// A partition's leader and its in-flight batches. Threading: guarded by the sender's lock.
@@ -140,20 +107,8 @@ struct PartitionSendState {
   bool wasDrained = false;   ///< the queue has had its turn, and goes to the end of the line
   TimePoint acknowledgedAt = TimePoint::min();
   std::int64_t acknowledgedTimestamp = -1;  ///< the latest one in that batch
-  AcknowledgedEnd acknowledgedEnd = {};
-  /// When the partition last got a new leader epoch, or a gap whose outcome is unknown.
-  TimePoint disturbedAt = TimePoint::min();
-  std::int32_t seenLeaderEpoch = -1;         ///< the one that `disturbedAt` accounts for
-  std::optional<ReplicationWait> wait = {};  ///< nothing is sent while this is set
   PartitionSequences sequences = {};
   std::uint64_t transaction = 0;  ///< the last v1 transaction that the partition was added to
-
-  /// Notices a new leader epoch, and ends a wait for a former leader. A lookup that is in flight must return first.
-  void followLeader(TimePoint now) noexcept {
-    if (std::exchange(seenLeaderEpoch, leaderEpoch) != leaderEpoch) disturbedAt = now;
-    if (wait && wait->lookUpAt != TimePoint::max() && (wait->leader != leader || wait->leaderEpoch != leaderEpoch))
-      wait.reset();
-  }
 };
 
 }  // namespace klamm::producer

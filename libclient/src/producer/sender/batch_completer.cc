@@ -51,17 +51,12 @@ BatchCompleter::BatchCompleter(RecordAccumulator& accumulator, IdempotentState& 
       clock_(clock),
       random_(random) {}
 
-void BatchCompleter::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
+void BatchCompleter::noteAccepted(const Batch& batch) {
   if (!settings_.growsBatches()) return;
   PartitionSendState& state = stateOf(batch.queue);
   state.acknowledgedAt = clock_.now();
   state.acknowledgedTimestamp = batch.maxTimestamp;
   batch.queue.topic.limit.onAccepted(batch.plainSize, state.acknowledgedAt);
-  // A leader that has lost all of a producer's records accepts any sequence, so a batch that overtook proves nothing.
-  if (!hasUnfinishedBatchBefore(state, batch.order))
-    state.acknowledgedEnd.moveTo(baseOffset < 0 ? -1 : baseOffset + batch.count, state.leader,
-                                 batch.attemptedLeaderEpoch);
-  if (batch.wholeEnd) IdempotentState::forgetWhole(state.sequences, batch);
 }
 
 void BatchCompleter::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime,
@@ -106,7 +101,6 @@ void BatchCompleter::failBatch(Batch& batch, Error error, bool maybeWritten, Sen
   if (endsProducer || fatal_) error = error.asFatal();
   if (settings_.idempotent && batch.hasSequence()) {
     maybeWritten = maybeWritten || batch.maybeWritten;  // by an earlier attempt
-    if (maybeWritten && !stateOf(batch.queue).sequences.unresolved) stateOf(batch.queue).disturbedAt = clock_.now();
     if (maybeWritten) idempotence_.markUnresolved(stateOf(batch.queue).sequences, batch);
     idempotence_.onFailure(stateOf(batch.queue).sequences, batch, error.code(), maybeWritten);
   }

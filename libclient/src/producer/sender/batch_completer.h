@@ -23,8 +23,8 @@ class BatchCompleter {
   BatchCompleter(RecordAccumulator& accumulator, IdempotentState& idempotence, TransactionDriver* transactions,
                  client::StallLog& stalls, const Clock& clock, Random& random);
 
-  /// Records what an acknowledgement shows about the topic's size limit and the leader's log.
-  void noteAccepted(const Batch& batch, std::int64_t baseOffset);
+  /// Records what an acknowledgement shows about the topic's size limit, and that the broker knows the producer.
+  void noteAccepted(const Batch& batch);
   /// Ends the batch. Holds its callbacks back while an earlier batch of its partition has no result.
   void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, SenderActions& actions);
   /// Moves the held callbacks that need not wait any longer to `actions`.

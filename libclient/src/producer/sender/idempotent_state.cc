@@ -13,17 +13,17 @@ namespace {
 /// Batches per producer that a broker checks for duplicates (ProducerStateEntry.NUM_BATCHES_TO_RETAIN).
 constexpr std::uint64_t kBatchesRetained = 5;
 
-/// Returns true if no sequence is missing between two batches. A batch that has its result may lie between them.
-bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
-  return later.sequencedIndex != earlier.sequencedIndex + 1 || later.shift != 0 ||
-         later.baseSequence == record::incrementSequence(earlier.lastSequence(), 1 + earlier.shift);
+/// Returns true if `sequence` comes after `other`. Sequences wrap at 2^31, so "after" means ahead by less than 2^30.
+bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
+  const std::uint32_t distance =
+      (static_cast<std::uint32_t>(sequence) - static_cast<std::uint32_t>(other)) & 0x7FFFFFFFU;
+  return distance != 0 && distance < 0x40000000U;
 }
 
-/// Returns true if the broker may lack an abandoned batch. It has that batch once it has accepted a later one.
-bool hasOpenGap(const PartitionSequences& partition) noexcept {
-  return partition.unresolved &&
-         (partition.lastAcked < 0 ||
-          !comesAfter(record::incrementSequence(partition.lastAcked, 1), *partition.unresolved));
+/// Returns true if no sequence is missing between two batches. A batch that has its result may lie between them.
+bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
+  return later.sequencedIndex != earlier.sequencedIndex + 1 ||
+         later.baseSequence == record::incrementSequence(earlier.lastSequence(), 1);
 }
 
 /// Returns true if a later batch was acknowledged. That does not prove that this one is stored, because a log that is
@@ -38,12 +38,6 @@ bool keepsSequence(const PartitionSequences& partition, const Batch& batch) noex
 }
 
 }  // namespace
-
-bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
-  const std::uint32_t distance =
-      (static_cast<std::uint32_t>(sequence) - static_cast<std::uint32_t>(other)) & 0x7FFFFFFFU;
-  return distance != 0 && distance < 0x40000000U;
-}
 
 bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch& first) const noexcept {
   if (!identity_.valid()) return false;
@@ -168,52 +162,12 @@ void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Ba
 
 void IdempotentState::onNewTopic(PartitionSequences& partition) {
   partition.ackedProducerId = record::kNoProducerId;
-  if (transactional_) {  // a part that is out of order aborts the transaction
-    for (Batch* batch : partition.inFlight) batch->wholeEnd.reset();
-    return;
-  }
-  // The log may have survived under the new id, so the parts of a batch that may be stored stay in doubt.
-  if (!partition.identity.valid()) return;
-  requestBump(partition);
-  partition.isRecreated = true;
+  if (!transactional_ && partition.identity.valid()) requestBump(partition);
 }
 
 void IdempotentState::onNewCluster(PartitionSequences& partition) {
   onNewTopic(partition);
   partition.identity = {};
-}
-
-bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
-  if (!part.wholeEnd || hasOpenGap(partition) || partition.isRecreated || part.identity != partition.identity)
-    return false;
-  return partition.isNext(part.baseSequence);
-}
-
-bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
-  return part.wholeEnd && (hasOpenGap(partition) || partition.isRecreated || isOvertaken(partition, part));
-}
-
-void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
-  const std::optional<std::int32_t> wholeEnd = part.wholeEnd;
-  for (Batch* other : partition.inFlight) {
-    if (other->wholeEnd != wholeEnd) continue;
-    other->wholeEnd.reset();
-    other->maybeWritten = false;
-  }
-}
-
-void IdempotentState::passOnSequence(PartitionSequences& partition, Batch& rejected) {
-  if (transactional_ || !isStoredInWhole(partition, rejected)) return;
-  if (partition.inFlight.size() < 2 || partition.inFlight.front() != &rejected) return;
-  Batch& next = *partition.inFlight[1];
-  if (next.wholeEnd != rejected.wholeEnd) return;
-  // The broker would take a part with the same sequences for a duplicate of an earlier attempt.
-  if (rejected.inRetry() && next.count == rejected.count) return;
-  KLAMM_CHECK(leavesNoGap(rejected, next) && !next.onWire());
-  requestBump(partition);
-  next.shift = rejected.shift + rejected.count;
-  next.baseSequence = rejected.baseSequence;
-  rejected.maybeWritten = rejected.inRetry();  // other than in the whole
 }
 
 void IdempotentState::replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts) {
@@ -281,14 +235,11 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     batch->identity = identity_;
     batch->baseSequence = partition.next;
     batch->maybeWritten = false;
-    batch->wholeEnd.reset();
-    batch->shift = 0;
     batch->sequencedIndex = partition.sequencedBatches++;
     partition.next = record::incrementSequence(partition.next, batch->count);
   }
   partition.unresolved.reset();
   partition.rewrite = false;
-  partition.isRecreated = false;
 }
 
 }  // namespace klamm::producer

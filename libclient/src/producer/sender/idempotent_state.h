@@ -11,9 +11,6 @@
 
 namespace klamm::producer {
 
-/// Returns true if `sequence` comes after `other`. Sequences wrap at 2^31, so "after" means ahead by less than 2^30.
-[[nodiscard]] bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept;
-
 /// Idempotence of one producer: Kafka's rules for a producer without transactions (KIP-98, 360 and 794).
 ///
 ///     no id --InitProducerId--> id, epoch 0 --gap or unknown id on a partition--> epoch + 1, that partition from 0
@@ -83,18 +80,6 @@ class IdempotentState {
   /// Records that the partition is now in another cluster, which has none of its batches. They all wait for sequences
   /// under a new producer id, because that cluster may have given the old id to another producer.
   void onNewCluster(PartitionSequences& partition);
-  /// Returns true if OutOfOrderSequenceNumber for this part means that the leader has the whole batch, unless it
-  /// has lost records: every earlier sequence was acknowledged, and yet it expects another one.
-  [[nodiscard]] static bool isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept;
-  /// Returns true if OutOfOrderSequenceNumber for this part has two explanations, because an earlier batch was
-  /// abandoned, a later one was acknowledged, or the topic was recreated. A new sequence could then duplicate its
-  /// records.
-  [[nodiscard]] static bool isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept;
-  /// Records that the batch from which `part` came was not stored.
-  static void forgetWhole(PartitionSequences& partition, const Batch& part) noexcept;
-  /// Gives the sequence of a part that was rejected for its content to the next part, whose response then tells whether
-  /// the whole was stored. The other parts get new sequences after that. Call it before onFailure().
-  void passOnSequence(PartitionSequences& partition, Batch& rejected);
   /// Replaces a split batch with its parts.
   void replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts);
 

@@ -104,7 +104,7 @@ Sender::Sender(RecordAccumulator& accumulator, const client::NetworkClient& netw
       transactions_(transactions),
       idempotence_(transactions != nullptr),
       completer_(accumulator, idempotence_, transactions, stalls_, clock, random),
-      splitter_(accumulator, idempotence_, completer_, stalls_, clock, log_) {}
+      splitter_(accumulator, idempotence_, completer_, clock, log_) {}
 
 // ---- requests -------------------------------------------------------------------------------------------------------
 
@@ -193,8 +193,6 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Sende
     actions.metadataUpdate = "a partition with records to send has no leader";
     return TimePoint::max();  // a metadata update will drive again
   }
-  stateOf(queue).followLeader(now);
-  if (stateOf(queue).wait) return splitter_.continueWait(queue, now, actions);
   if (isMuted(queue)) return TimePoint::max();  // the response will drive again
   if (transactions_ != nullptr && !isInTransaction(queue))
     return TimePoint::max();  // the coordinator's response will drive again
@@ -312,6 +310,7 @@ std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint
   fill(*request, along, now);
   if (request->batches.empty()) return nullptr;
   request->sentAt = now;
+  splitter_.holdFollowers(*request);
   bool allHaveIds = true;
   for (const auto& batch : request->batches) allHaveIds = allHaveIds && !batch->topicId.isZero();
   request->maxVersion = allHaveIds ? protocol::ProduceRequest::kVersions.last : kLastVersionByName;
@@ -410,13 +409,11 @@ bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& ca
 
 void Sender::onDrained(Batch& batch, TimePoint now) {
   PartitionSendState& state = stateOf(batch.queue);
-  KLAMM_CHECK(!state.wait && !isMuted(batch.queue));
+  KLAMM_CHECK(!isMuted(batch.queue));
   ++state.inFlight;
   state.wasDrained = true;
-  state.isLastAlone = splitter_.goesAlone(batch, now);
   if (settings_.idempotent) idempotence_.onDrain(state.sequences, batch);
   batch.drainedAt = now;
-  batch.attemptedLeader = state.leader;
   batch.attemptedLeaderEpoch = state.leaderEpoch;
   batch.topicId = batch.queue.topic.id;
 }
@@ -632,14 +629,13 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
     const bool overflows = partitionResponse.baseOffset > INT64_MAX - batch->count;
     const std::int64_t baseOffset = error || overflows ? -1 : partitionResponse.baseOffset;
-    completer_.noteAccepted(*batch, baseOffset);
+    completer_.noteAccepted(*batch);
     completer_.succeed(*batch, baseOffset, partitionResponse.logAppendTimeMs, actions);
     return;
   }
   if (reaction == client::Reaction::RefreshMetadata)
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
   if (splitter_.splitRejected(batch, code, actions)) return;
-  if (code == ErrorCode::OutOfOrderSequenceNumber && splitter_.resolveWhole(batch, error, actions)) return;
   const bool inTime = clock_.now() - batch->createdAt < settings_.deliveryTimeout;
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)
@@ -652,12 +648,11 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   std::vector<Completion::RecordError> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
     recordErrors.push_back({record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid")});
-  if (!retriable && client::storedAfter(code) == client::BatchInLog::NotThisTime)
-    idempotence_.passOnSequence(stateOf(queue).sequences, *batch);
   // In a transaction that has failed, this code only means that an earlier batch has left a gap.
   const Error dropped =
       transactions_ != nullptr && code == ErrorCode::OutOfOrderSequenceNumber ? transactions_->dropError() : Error();
-  completer_.failBatch(*batch, dropped ? dropped : completer_.describe(*batch, error), retriable, actions);
+  const Error described = completer_.describe(*batch, retriable ? giveUp(*batch, error) : error);
+  completer_.failBatch(*batch, dropped ? dropped : described, retriable, actions);
   actions.completions.back().recordErrors = std::move(recordErrors);
 }
 
@@ -689,7 +684,7 @@ void Sender::expire(TimePoint now, SenderActions& actions) {
         nextSweep_ = std::min(nextSweep_, expiresAt);
         continue;
       }
-      completer_.failBatch(*batch, expiredError(*batch), /*maybeWritten=*/true, actions);
+      completer_.failBatch(*batch, giveUp(*batch, expiredError(*batch)), /*maybeWritten=*/true, actions);
     }
   }
   for (BatchQueue* queue : active_) expireQueue(*queue, now, actions);
@@ -709,6 +704,12 @@ Error Sender::expiredError(const Batch& batch) const {
   return client::timeoutAfter(cause, std::move(context));
 }
 
+Error Sender::giveUp(const Batch& batch, const Error& error) {
+  const auto node = nodes_.find(stateOf(batch.queue).leader);
+  const bool isReachable = node != nodes_.end() && node->second && !node->second->connectFailure;
+  return isReachable ? BatchSplitter::onUndelivered(batch, *node->second, error) : error;
+}
+
 void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions) {
   std::vector<std::unique_ptr<Batch>> expired;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
@@ -718,7 +719,8 @@ void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& action
       nextSweep_ = std::min(nextSweep_, expiresAt);
       break;
     }
-    expired.push_back(completer_.failFirst(queue, expiredError(*queue.batches.front()), actions));
+    const Batch& first = *queue.batches.front();
+    expired.push_back(completer_.failFirst(queue, giveUp(first, expiredError(first)), actions));
   }
 }
 
@@ -837,10 +839,7 @@ bool Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {
   topic.metadataVersion = snapshot.version;
   if (known == topic.applied) return false;
   if (settings_.idempotent && known->id != topic.id) {
-    for (PartitionSendState& state : topic.sendStates) {
-      idempotence_.onNewTopic(state.sequences);
-      state.acknowledgedEnd = {};
-    }
+    for (PartitionSendState& state : topic.sendStates) idempotence_.onNewTopic(state.sequences);
   }
   topic.apply(*known, snapshot.version, nearNodes(snapshot));
   topic.applied = std::move(known);

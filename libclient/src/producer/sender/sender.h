@@ -38,7 +38,7 @@ namespace klamm::producer {
 /// partition have a result. With one request in flight, no batch can overtake. A failure then also pauses the sender
 /// until its callbacks have run, because they may close the producer to leave no gap.
 ///
-/// A grown batch must be as safe as one of batch.size; BatchSplitter has the rules for that.
+/// A grown batch may be too large for its topic or its link; BatchSplitter has the rules for that.
 ///
 /// The sender calls TransactionDriver directly instead of returning actions, because the order of these calls matters.
 /// A SendPermit is valid only if it is taken after the queues are collected. A failed batch must be reported to the
@@ -60,10 +60,6 @@ class Sender {
   void onResponse(DrainedRequest& request, const Result<protocol::ProduceResponse>& result, SenderActions& actions);
   void onConnectEnded(client::NodeId id, const Error& error, SenderActions& actions);
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, SenderActions& actions);
-  template <class Response>
-  void onLookup(BatchQueue& queue, const Result<Response>& result, SenderActions& actions) {
-    splitter_.onLookup(queue, result, actions);
-  }
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(DrainedRequest& request, std::vector<std::pair<std::size_t, Error>> failures);
   /// Records that there was no memory to send the request. Any response to it is ignored.
@@ -148,6 +144,8 @@ class Sender {
   void expire(TimePoint now, SenderActions& actions);
   void expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions);
   [[nodiscard]] Error expiredError(const Batch& batch) const;
+  /// Records that the batch has run out of time or retries. Returns the error for its records.
+  [[nodiscard]] Error giveUp(const Batch& batch, const Error& error);
   void dropAborted(SenderActions& actions);
   /// Returns true if the queue's first batch must fail, because its transaction will be aborted.
   [[nodiscard]] bool dropsFirst(const BatchQueue& queue) const KLAMM_REQUIRES(queue.lock);

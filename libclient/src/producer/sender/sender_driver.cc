@@ -76,10 +76,6 @@ void SenderDriver::driveOnce() {
     if (request != nullptr) submit(std::exchange(request, nullptr));
   }
   drained_.requests.clear();
-  while (!drained_.lookups.empty()) {
-    lookUp(drained_.lookups.back());
-    drained_.lookups.pop_back();
-  }
   while (!drained_.connects.empty()) {
     connect(drained_.connects.back());
     drained_.connects.pop_back();
@@ -220,19 +216,6 @@ void SenderDriver::sendLastRequest(client::NodeId broker, TimePoint deadline) {
                   lastRequests_.end(generation);
                   if (onDriven_) onDriven_();
                 });
-}
-
-void SenderDriver::lookUp(const LeaderLookup& lookup) {
-  const auto send = [&]<class Request>(const Request& request) {
-    network_.send(lookup.leader, client::Channel::General, Request(request), {.timeout = settings_.requestTimeout},
-                  [this, queue = lookup.queue](Result<typename Request::Response> result) {
-                    handle([&](SenderActions& actions) {
-                      const MutexLock lock(mutex_);
-                      sender_.onLookup(*queue, result, actions);
-                    });
-                  });
-  };
-  std::visit(send, lookup.request);
 }
 
 void SenderDriver::applyLeaderHints(const ProduceResponse& response) {

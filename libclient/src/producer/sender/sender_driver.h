@@ -72,7 +72,6 @@ class SenderDriver {
   void connect(client::NodeId broker);
   void requestProducerId();
   void sendLastRequest(client::NodeId broker, TimePoint deadline);
-  void lookUp(const LeaderLookup& lookup);
   void applyLeaderHints(const protocol::ProduceResponse& response);
   void runCallbacks(Completion& completion) KLAMM_EXCLUDES(mutex_);
 

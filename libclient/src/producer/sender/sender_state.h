@@ -7,7 +7,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <variant>
 #include <vector>
 
 #include "base/clock.h"
@@ -16,11 +15,15 @@
 #include "producer/accumulator/topic.h"
 #include "producer/sender/request_limit.h"
 #include "producer/sender/request_window.h"
-#include "protocol/02_list_offsets.h"
-#include "protocol/23_offset_for_leader_epoch.h"
-#include "protocol/61_describe_producers.h"
 
 namespace klamm::producer {
+
+/// A request with grown batches that timed out, or lost its connection again. Threading: value type.
+struct Setback {
+  TimePoint at = TimePoint::min();
+  std::size_t bytes = 0;
+  bool isTimeout = false;
+};
 
 /// The requests in flight to one broker, and the queues that wait for it.
 struct BrokerState {
@@ -32,6 +35,9 @@ struct BrokerState {
   std::size_t smallInFlight = 0;  ///< small requests in flight; limited by `window`
   RequestWindow window;
   RequestLimit limit = {};
+  std::size_t largestAnswered = 0;  ///< since the last setback; before compression, which is known before it is sent
+  Setback setback = {};             ///< the last one, for error messages
+  TimePoint timedOutAt = TimePoint::min();  ///< when a request last timed out
   BrokerBackpressure backpressure = {};
   TimePoint lastDrained;
   TimePoint connectAt = {};   ///< the earliest time to ask for a connection; TimePoint::max() during an attempt
@@ -69,14 +75,11 @@ struct DrainedRequest {
     for (const auto& batch : batches) sum += batch->size;
     return sum;
   }
-};
-
-/// A request for a ReplicationWait.
-struct LeaderLookup {
-  BatchQueue* queue = nullptr;
-  client::NodeId leader = -1;
-  std::variant<protocol::ListOffsetsRequest, protocol::OffsetForLeaderEpochRequest, protocol::DescribeProducersRequest>
-      request = {};
+  [[nodiscard]] std::size_t plainBytes() const noexcept {
+    std::size_t sum = 0;
+    for (const auto& batch : batches) sum += batch->plainSize;
+    return sum;
+  }
 };
 
 using Completions = std::vector<Completion>;
@@ -86,7 +89,6 @@ struct SenderActions {
   std::set<const Topic*> topicsInUse = {};                     ///< keep these topics in the metadata
   std::string metadataUpdate = {};                             ///< if not empty, refresh the metadata for this reason
   std::vector<std::shared_ptr<DrainedRequest>> requests = {};  ///< encode and send these in order; from drain() only
-  std::vector<LeaderLookup> lookups = {};                      ///< send these; from drain() only
   std::vector<client::NodeId> connects = {};                   ///< wait for these connections; from drain() only
   bool needsProducerId = false;                                ///< send InitProducerId; from drain() only
   Completions completions = {};                                ///< run these callbacks in order; never from drain()

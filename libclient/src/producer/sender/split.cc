@@ -36,7 +36,6 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
     part->identity = whole.identity;
     part->lastFailure = whole.lastFailure;
     part->maybeWritten = whole.maybeWritten;
-    if (whole.maybeWritten && (whole.isGrown || whole.wholeEnd)) part->wholeEnd = whole.lastSequence();
     if (whole.hasSequence()) {
       part->baseSequence = sequence;
       sequence = record::incrementSequence(sequence, part->count);

@@ -125,9 +125,6 @@ void Broker::dispatch(const RequestPtr& request) {
     case ApiKey::OffsetForLeaderEpoch:
       handleOffsetForLeaderEpoch(*this, request);
       return;
-    case ApiKey::DescribeProducers:
-      handleDescribeProducers(*this, request);
-      return;
     case ApiKey::CreateTopics:
       handleCreateTopics(*this, request);
       return;

@@ -1,5 +1,5 @@
 #pragma once
-// ListOffsets, DescribeProducers and OffsetForLeaderEpoch.
+// ListOffsets and OffsetForLeaderEpoch.
 
 #include "sim/clients/fake_broker/request.h"
 
@@ -8,7 +8,6 @@ namespace klamm::sim {
 class Broker;
 
 void handleListOffsets(Broker& broker, const RequestPtr& request);
-void handleDescribeProducers(Broker& broker, const RequestPtr& request);
 void handleOffsetForLeaderEpoch(Broker& broker, const RequestPtr& request);
 
 }  // namespace klamm::sim

@@ -35,19 +35,15 @@ class PartitionLog {
   void replicate(std::int64_t upTo) noexcept { highWatermark_ = std::max(highWatermark_, std::min(upTo, end_)); }
   /// Notes a batch that exceeded max.message.bytes. An earlier or later attempt may still be in the log.
   void rejectAsTooLarge(BytesView batch) { tooLarge_.insert(record::computeCrc(batch)); }
-  [[nodiscard]] bool wasTooLarge(const Batch& batch) const { return tooLarge_.contains(batch.header.crc); }
+  [[nodiscard]] bool wasTooLarge(const record::BatchHeader& batch) const { return tooLarge_.contains(batch.crc); }
   [[nodiscard]] std::size_t tooLargeBatches() const noexcept { return tooLarge_.size(); }
 
-  struct Offsets {
-    std::int64_t end = 0;
-    std::int64_t highWatermark = 0;
-  };
-  /// Called before a leader is replaced. Its offsets no longer move.
-  void endEpoch(std::int32_t epoch) { deposed_[epoch] = {end_, highWatermark_}; }
-  /// Returns the offsets as the leader of this epoch sees them.
-  [[nodiscard]] Offsets offsetsIn(std::int32_t epoch) const {
+  /// Called before a leader is replaced. Its high watermark no longer moves.
+  void endEpoch(std::int32_t epoch) { deposed_[epoch] = highWatermark_; }
+  /// Returns the high watermark as the leader of this epoch sees it.
+  [[nodiscard]] std::int64_t highWatermarkIn(std::int32_t epoch) const {
     const auto at = deposed_.find(epoch);
-    return at == deposed_.end() ? Offsets{end_, highWatermark_} : at->second;
+    return at == deposed_.end() ? highWatermark_ : at->second;
   }
   /// Truncates to the high watermark.
   void truncate();
@@ -81,9 +77,9 @@ class PartitionLog {
 
   std::vector<Batch> batches_;
   std::vector<Buffer> lost_;
-  std::set<std::uint32_t> outOfOrder_;       ///< checksums of rejected batches
-  std::set<std::uint32_t> tooLarge_;         ///< the same
-  std::map<std::int32_t, Offsets> deposed_;  ///< by leader epoch
+  std::set<std::uint32_t> outOfOrder_;            ///< checksums of rejected batches
+  std::set<std::uint32_t> tooLarge_;              ///< the same
+  std::map<std::int32_t, std::int64_t> deposed_;  ///< high watermarks by leader epoch
   std::int64_t end_ = 0;
   std::int64_t highWatermark_ = 0;
 };

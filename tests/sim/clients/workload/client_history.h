@@ -53,7 +53,7 @@ struct ReturnedRecord {
 struct ClientHistory {
   std::deque<SentRecord> sent = {};
   std::vector<ReturnedRecord> returned = {};
-  std::vector<Buffer> frames = {};  ///< everything that the clients' kernels accepted; only in runs with acks=0
+  std::vector<Buffer> frames = {};  ///< everything that the clients' kernels accepted; only with acks=0 or floods
   /// The offset after the furthest record returned, keyed by reader and partition.
   std::map<std::string, std::map<std::int32_t, std::int64_t>> furthest = {};
 

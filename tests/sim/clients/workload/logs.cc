@@ -30,19 +30,27 @@ const SentRecord* recordAt(const std::vector<Records>& logs, std::int32_t partit
 
 bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true"); }
 
-/// Returns true if no request with this record can fail, unless its batch has grown past the topic's limit.
+/// Returns true if no request with this record can fail, unless its batch is too large for the topic.
 bool isUndisturbed(const Plan& plan, const SentRecord& sent) {
   const auto isHarmless = [](const Fault& fault) { return fault.kind == FaultKind::LowerLimit; };
-  return sent.at - World::kStart >= plan.brokersLearnWithin && !plan.mayRejectSmallBatchOf(*sent.app) &&
+  return sent.at - World::kStart >= plan.brokersLearnWithin &&
          std::all_of(plan.faults.begin(), plan.faults.end(), isHarmless);
+}
+
+/// Returns true if the topic may reject a batch of this writer while later ones are in flight. A writer that adapts its
+/// batches sends each new size alone. That cannot foresee a limit that drops, or a batch that compresses badly.
+bool mayRejectPipelinedBatchOf(const Plan& plan, const App& writer) {
+  if (!writer.growsBatches()) return plan.mayRejectSmallBatchOf(writer);
+  return plan.has(FaultKind::LowerLimit) || (writer.compresses() && plan.mayRejectSmallBatchOf(writer));
 }
 
 /// Without idempotence, only acknowledged records keep their order. A broker may handle a broken connection's remaining
 /// requests after those of the next connection.
-bool keepsOrder(const SentRecord& sent) {
+bool keepsOrder(const Plan& plan, const SentRecord& sent) {
   const App& app = *sent.app;
   const bool isAcknowledged = !sent.error && !app.has("acks", "0");
-  return isIdempotent(app) || (isAcknowledged && app.has("max.in.flight.requests.per.connection", "1"));
+  return isIdempotent(app) || (isAcknowledged && app.has("max.in.flight.requests.per.connection", "1")) ||
+         (isUndisturbed(plan, sent) && !mayRejectPipelinedBatchOf(plan, app));
 }
 
 /// Returns the invariant that a log's next record violates, or null. `last` has the highest number of each writer.
@@ -55,8 +63,7 @@ const char* violationOfNext(const Plan& plan, SentRecord* sent, std::map<std::st
   }
   int& before = last[sent->writer];
   before = std::max(before, sent->number);
-  return sent->number < before && (keepsOrder(*sent) || isUndisturbed(plan, *sent)) ? "records changed their order"
-                                                                                    : nullptr;
+  return sent->number < before && keepsOrder(plan, *sent) ? "records changed their order" : nullptr;
 }
 
 /// The producer believed that such a batch was not written, and may have resent it under a new epoch, as Java does.
@@ -65,7 +72,7 @@ bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
   return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
 }
 
-/// If a batch that has not grown is stored and its retry is too large, the producer starts a new epoch, as Java does.
+/// If a batch is stored and its retry is too large, the producer starts a new epoch, as Java does.
 /// It then writes that batch again, and those that were in flight after it.
 void markRepeatable(const PartitionLog& stored, const Records& log) {
   std::set<std::pair<std::int64_t, std::int16_t>> abandoned;
@@ -73,8 +80,7 @@ void markRepeatable(const PartitionLog& stored, const Records& log) {
     const Records records(log.begin() + batch.header.baseOffset, log.begin() + batch.header.nextOffset());
     if (records.front() == nullptr) continue;
     const std::pair epoch(batch.header.producerId, batch.header.producerEpoch);
-    const bool isGrown = records.front()->app->growsBatches() && batch.bytes.size() > kDefaultBatchSize;
-    if (!isGrown && stored.wasTooLarge(batch)) abandoned.insert(epoch);
+    if (stored.wasTooLarge(batch.header)) abandoned.insert(epoch);
     if (abandoned.contains(epoch)) mark(records, &SentRecord::mayRepeat);
   }
 }
@@ -93,18 +99,41 @@ void checkLog(Context& context, std::size_t partition, const Records& log) {
   }
 }
 
-/// Marks the records of all Produce requests. Later calls do nothing, because it consumes the frames.
-void readFrames(ClientHistory& history) {
+/// The last attempt of a batch.
+struct Attempt {
+  std::int32_t count = 0;
+  bool wasRejected = false;  ///< this attempt or an earlier one was too large
+};
+using AttemptsByFirstRecord = std::map<const SentRecord*, Attempt>;
+
+void checkAttempt(Context& context, const protocol::ProduceRequest::PartitionProduceData& sent,
+                  AttemptsByFirstRecord& attempts) {
+  const Buffer batch = sent.records->buffer();
   Records records;
-  for (const Buffer& frame : std::exchange(history.frames, {})) {
+  addRecords(context.history, batch, records);
+  mark(records, &SentRecord::hasLeftClient);
+  if (context.plan.hasProcessors) return;  // they also write to other topics
+
+  const record::BatchHeader header = *record::BatchHeader::parse(batch.view());
+  Attempt& last = attempts.try_emplace(records.front(), Attempt{.count = header.count}).first->second;
+  if (header.count != last.count && !last.wasRejected)
+    context.reportViolation("a batch that may be stored was changed", records.front()->name());
+  if (header.count != last.count) last = {.count = header.count};
+  const auto& partitions = context.cluster.image().topic(Context::kTopic)->partitions;
+  last.wasRejected |= partitions.at(static_cast<std::size_t>(sent.index)).log->wasTooLarge(header);
+}
+
+/// Marks the records of all Produce requests, and checks that a batch changes only after a rejection.
+void checkFrames(Context& context) {
+  AttemptsByFirstRecord attempts;
+  for (const Buffer& frame : context.history.frames) {
     const auto request = protocol::parseRequest(frame);
     if (request->api->key != protocol::ApiKey::Produce) continue;
     const auto produce = protocol::decode<protocol::ProduceRequest>(request->body, request->version());
     for (const auto& topic : produce->topicData) {
-      for (const auto& partition : topic.partitionData) addRecords(history, partition.records->buffer(), records);
+      for (const auto& partition : topic.partitionData) checkAttempt(context, partition, attempts);
     }
   }
-  mark(records, &SentRecord::hasLeftClient);
 }
 
 /// Without acks=all, a leader change may lose unreplicated records. With acks=0, a record succeeds once the kernel
@@ -120,7 +149,6 @@ bool mayBeLost(Context& context, const SentRecord& sent) {
   };
   const auto& faults = context.plan.faults;
   const bool isEarly = sent.at - World::kStart < context.plan.brokersLearnWithin;
-  readFrames(context.history);
   return sent.hasLeftClient && (isEarly || context.plan.mayRejectSmallBatchOf(*sent.app) ||
                                 std::any_of(faults.begin(), faults.end(), concernsLeaders));
 }
@@ -132,6 +160,10 @@ void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
       return;
     }
     if (sent.error) continue;
+    if (sent.offset < 0 && !sent.app->has("acks", "0")) {
+      context.reportViolation("an acknowledged record has no offset", sent.name());
+      return;
+    }
     const bool isThere = sent.offset >= 0 ? recordAt(logs, sent.partition, sent.offset) == &sent : sent.isInLog;
     if (!isThere && !mayBeLost(context, sent)) {
       context.reportViolation("an acknowledged record is not in the log",
@@ -179,7 +211,8 @@ void checkLogs(Context& context) {
     return;
   }
   mark(lost, &SentRecord::isLostWithLeader);
-  for (std::size_t i = 0; i < logs.size(); ++i) checkLog(context, i, logs[i]);
+  checkFrames(context);
+  for (std::size_t i = 0; i < logs.size() && !context.isOver(); ++i) checkLog(context, i, logs[i]);
   if (!context.isOver()) checkAcknowledged(context, logs);
   if (!context.isOver()) checkReturned(context, logs);
 }

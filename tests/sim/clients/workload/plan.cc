@@ -78,7 +78,7 @@ void addLowBandwidth(Draw& draw, Plan& plan) {
   for (App& writer : plan.apps) {
     configureForFloods(draw, plan, writer);
     writer.config["request.timeout.ms"] = {"1000", "1000"};
-    writer.config["delivery.timeout.ms"] = {draw.onceIn(4) ? "4000" : "120000", "120000"};
+    writer.config["delivery.timeout.ms"] = {draw.oneOf({"4000", "10000", "120000"}), "120000"};
   }
   plan.faults.push_back({.kind = FaultKind::LowBandwidth,
                          .at = draw.time(800, 1500),
@@ -116,10 +116,14 @@ Millis Plan::faultFreeAt() const {
   return faultsEnd + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
-Millis Plan::passableAt() const {
+/// Grown batches that are in flight when the link slows down are retried until they expire.
+Millis Plan::passableAt(const App& writer) const {
+  const Millis stuckFor = writer.growsBatches() ? writer.time("delivery.timeout.ms") : Millis(0);
   Millis passable{0};
-  for (const Fault& fault : faults)
-    passable = std::max(passable, fault.kind == FaultKind::LowBandwidth ? fault.at : fault.isOverAt());
+  for (const Fault& fault : faults) {
+    const bool isNarrow = fault.kind == FaultKind::LowBandwidth;
+    passable = std::max(passable, isNarrow ? std::min(fault.at + stuckFor, fault.isOverAt()) : fault.isOverAt());
+  }
   return passable + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 

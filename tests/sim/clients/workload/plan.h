@@ -93,7 +93,7 @@ struct App {
   [[nodiscard]] std::size_t batchSize() const {
     return has("batch.size", "") ? kDefaultBatchSize : bytes("batch.size");
   }
-  [[nodiscard]] bool growsBatches() const { return has("batch.size", "") && has("enable.idempotence", "true"); }
+  [[nodiscard]] bool growsBatches() const { return has("batch.size", "") && !has("acks", "0"); }
   [[nodiscard]] bool compresses() const { return !has("compression.type", "none"); }
 
   // `seed` is a random number, so each of these holds for a fixed share of the applications.
@@ -154,8 +154,8 @@ struct Plan {
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// Returns when the last fault ends.
   [[nodiscard]] Millis faultFreeAt() const;
-  /// Returns the time from which Java's batches would get through. Only LowBandwidth lasts longer.
-  [[nodiscard]] Millis passableAt() const;
+  /// Returns the time from which this writer's batches get through. Only LowBandwidth may last longer.
+  [[nodiscard]] Millis passableAt(const App& writer) const;
   /// Returns the longest time from faultFreeAt() until every client works normally again.
   [[nodiscard]] Millis recovery() const;
   /// Returns the time after which nothing may fail.

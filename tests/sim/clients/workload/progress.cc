@@ -13,7 +13,6 @@ constexpr int kRecoveries = 2;
 struct RecordTotals {
   std::size_t bytes = 0;
   TimePoint firstFailedSend = TimePoint::max();  ///< when the oldest record that failed was sent
-  TimePoint firstFailure = TimePoint::max();
 };
 
 /// Returns how long the slowest link needs for these bytes, if each is sent twice.
@@ -38,8 +37,6 @@ bool mayFail(const SentRecord& sent, const RecordTotals& totals) {
     case ErrorCode::TlsFailed:  // checkRefusedRecords() knows when these two may fail a record
     case ErrorCode::SaslAuthenticationFailed:
       return true;
-    case ErrorCode::OutOfOrderSequenceNumber:  // the outcome of a split batch is unknown
-      return sent.isLostWithLeader || totals.firstFailure < sent.resultAt;
     default:
       return sent.error.code() == ErrorCode::RequestTimedOut && isOver(sent.at, "max.block.ms");  // no metadata
   }
@@ -56,17 +53,21 @@ void checkProgress(Context& context) {
     own.bytes += sent.value.size();
     if (!sent.error || !sent.isHeld) continue;
     own.firstFailedSend = std::min(own.firstFailedSend, sent.at);
-    own.firstFailure = std::min(own.firstFailure, sent.resultAt);
   }
-  const TimePoint passableAt = World::kStart + plan.passableAt();
   const Millis recovery = kRecoveries * plan.recovery();
   for (const SentRecord& sent : context.history.sent) {
     if (!sent.isHeld || plan.mayStrandRecordsOf(*sent.app)) continue;
     const RecordTotals& own = totals[sent.app];
+    const TimePoint passableAt = World::kStart + plan.passableAt(*sent.app);
     const Millis needs = recovery + sent.app->time("linger.ms") + transferTime(plan, own.bytes);
     // Without low bandwidth, SendingThread has a tighter limit.
     if (plan.has(FaultKind::LowBandwidth) && sent.resultAt > std::max(sent.at, passableAt) + needs) {
       context.reportViolation("a record waits though small batches would get through", sent.name());
+      return;
+    }
+    const bool hasExpired = sent.error.code() == ErrorCode::RequestTimedOut;
+    if (plan.has(FaultKind::LowBandwidth) && hasExpired && sent.at > passableAt + needs) {
+      context.reportViolation("records keep failing on a slow link", sent.name() + ": " + sent.error.message());
       return;
     }
     if (sent.error && !sent.isInLog && !mayFail(sent, own)) {

@@ -66,7 +66,7 @@ void watchRequests(Context& context) {
     }
   };
   if (context.plan.has(FaultKind::Recreate)) return;  // these checks would need the deleted logs
-  if (std::any_of(apps.begin(), apps.end(), [](const App& app) { return app.has("acks", "0"); }))
+  if (context.plan.hasFloods || std::ranges::any_of(apps, [](const App& app) { return app.has("acks", "0"); }))
     context.cluster.onWritten = [&context](const Buffer& frame) { context.history.frames.push_back(frame); };
   context.cluster.onFetch = [&context](const Request& request, const FetchSession& session) {
     for (const App& app : context.plan.apps) {
@@ -139,7 +139,7 @@ void countTooLarge(const Cluster& cluster, Report& report) {
   for (const Partition& partition : topic->partitions) {
     report[Count::TooLargeBatches] += partition.log->tooLargeBatches();
     for (const PartitionLog::Batch& batch : partition.log->batches())
-      if (partition.log->wasTooLarge(batch)) ++report[Count::StoredTooLargeBatches];
+      if (partition.log->wasTooLarge(batch.header)) ++report[Count::StoredTooLargeBatches];
   }
 }
 
