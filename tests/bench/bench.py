@@ -14,6 +14,7 @@ from klammtest.run import ROOT
 
 import cases
 import clients
+import link
 import machine
 import report
 from program import DOCS, Parser, describe_run, time_limit
@@ -35,7 +36,7 @@ def add_round_options(parser, rounds, minutes):
 
 def arguments():
     parser = Parser("", __doc__, "--quick", "--busy-ok", "--bin", "--old", example="'keys/*' latency --client Klamm")
-    add_round_options(parser, rounds=5, minutes=25)
+    add_round_options(parser, rounds=5, minutes=35)
     parser.add_filter("--client", cases.CLIENTS)
     add = parser.add_argument
     add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
@@ -110,7 +111,13 @@ class Rounds:
 
 def measure(cells, found, results, options, make_runner=Runner):
     """Adds the samples to `results`, and returns the errors."""
-    results.begin(describe_run(options.busy_ok) | {"versions": {client.name: client.version() for client in found}})
+    run = describe_run(options.busy_ok) | {"versions": {client.name: client.version() for client in found}}
+    if link.is_possible():
+        run |= link.tcp_buffers()
+    elif any(case.round_trip for case in cells):
+        print(f"bench: {report.LINKS_SKIPPED}", file=sys.stderr)
+        run["links_skipped"], cells = True, {case: subjects for case, subjects in cells.items() if not case.round_trip}
+    results.begin(run)
     rounds = Rounds(make_runner(options.bin, found, options.seconds), results, options)
     try:
         rounds.run(cells)
@@ -133,11 +140,11 @@ def measure_available(selected, results, options):
         print(f"bench: skipping {name}: {reason}", file=sys.stderr)
     skipped = set(absent) | ({cases.KAFKA} if cases.JAVA in absent else set())
     if options.client:
-        skipped |= {*cases.CLIENTS, *cases.START.subjects} - set(options.client)
+        skipped |= {*cases.CLIENTS, *cases.START.subjects, cases.BARE_TCP} - set(options.client)
     cells = {
         case: [subject for subject in case.subjects if subject not in skipped]
         for case in selected
-        if case.broker != cases.KAFKA or cases.JAVA not in absent
+        if case.broker not in cases.KAFKAS or cases.JAVA not in absent
     }
     if options.old and cells.get(cases.START):
         cells[cases.START].insert(1, cases.OLD_BROKER)
@@ -153,6 +160,7 @@ def main():
         print("\n".join(f"{case.name:32}{case.title}" for case in selected))
         return 0
     results = Results(options.out / "results.json", keep=options.report or options.cases or options.client)
+    results.keep_only(cases.ALL)
     if options.report:
         if not results.cells:
             sys.exit(f"bench: {results.path} has no results")
@@ -164,7 +172,7 @@ def main():
     finally:
         if results.cells:
             report.write(results, options.out)
-            print(report.everyday_goal_table(results), report.goal_table(results), sep="\n")
+            print(report.everyday_goal_table(results), report.goal_table(results), report.link_table(results), sep="\n")
 
 
 if __name__ == "__main__":

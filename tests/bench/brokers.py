@@ -11,16 +11,17 @@ import threading
 import time
 
 from klammtest.broker import KlammBroker, KlammCluster, overrides
-from klammtest.cluster import ClusterError
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import reserve_ports, run, wait_until
 from klammtest.web import read_url
 from klammtest.wire import ProtocolError, check
 
 import cases
+import link
 import machine
 
 QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100"
+SYSTEM_BUFFERS = "socket.send.buffer.bytes=-1\nsocket.receive.buffer.bytes=-1"
 NO_REBALANCE_DELAY = {"group.initial.rebalance.delay.ms": 0}
 
 
@@ -54,27 +55,26 @@ class TlsBroker(KlammBroker):
         )
 
 
-class DelayingBroker(KlammBroker):
-    """Runs under `klamm cluster start`, whose fault endpoint delays the clients' messages."""
+class AtFarEnd:
+    """Makes a kind of cluster run at the far end of a Link."""
+
+    def __init__(self, long_link, *args, **options):
+        self.link = long_link
+        super().__init__(*args, **options)
+
+    def host(self, node):
+        return link.FAR
 
     def command(self, node):
-        tool = self.program.with_name("klamm")
-        return [tool, "cluster", "start", "--config", self.config_file(node), "--fault-port", "0"]
+        return [*self.link.at_far_end, *super().command(node)]
 
-    def await_ready(self, node):
-        line = next((line for line in self.processes[node].stdout if line.startswith(b"faults ")), None)
-        if line is None:
-            raise ClusterError(f"the cluster did not start\n{self.log_tails()}")
-        self.url = line.split()[1].decode()
 
-    def inject(self, command):
-        read_url(self.url, command)
+class FarBroker(AtFarEnd, KlammCluster):
+    pass
 
-    @contextlib.contextmanager
-    def round_trip(self, millis):
-        self.inject(f"delay clients 1 {millis // 2}ms")
-        yield
-        self.inject("heal")
+
+class FarKafka(AtFarEnd, SmallKafkaCluster):
+    pass
 
 
 def metrics_url(process):
@@ -126,16 +126,17 @@ class ScrapedBroker(KlammBroker):
             super().close()
 
 
-def create_broker(name, bin_folder, home):
+def create_broker(name, bin_folder, home, long_link=None):
     """Returns a broker that will run in its own session, so that this program can still delete topics after Ctrl-C."""
-    if name == cases.KAFKA:
-        return SmallKafkaCluster(1, QUICK_DELETION, home=home, start_new_session=True)
     kind = {
         cases.BROKER: KlammBroker,
         cases.WITH_TLS: TlsBroker,
-        cases.WITH_DELAY: DelayingBroker,
         cases.ONE_BROKER: functools.partial(CountingCluster, 1),
         cases.THREE_BROKERS: functools.partial(CountingCluster, 3),
+        cases.KAFKA: functools.partial(SmallKafkaCluster, 1, QUICK_DELETION),
+        cases.FAR_BROKER: functools.partial(FarBroker, long_link),
+        cases.FAR_KAFKA: functools.partial(FarKafka, long_link, 1, QUICK_DELETION),
+        cases.FAR_TUNED_KAFKA: functools.partial(FarKafka, long_link, 1, f"{QUICK_DELETION}\n{SYSTEM_BUFFERS}"),
     }[name]
     broker = kind(home=home, start_new_session=True)
     broker.program = bin_folder / "klamm-broker"
@@ -143,14 +144,19 @@ def create_broker(name, bin_folder, home):
 
 
 class Brokers:
-    """Starts each kind of broker on first use, and stops all of them at the end."""
+    """Starts each kind of broker and the long link on first use, and stops all of them at the end."""
 
     def __init__(self, bin_folder):
-        self.bin, self.folder, self.running = bin_folder, data_folder(), {}
+        self.bin, self.folder, self.running, self.stack = bin_folder, data_folder(), {}, contextlib.ExitStack()
+
+    @functools.cached_property
+    def link(self):
+        return self.stack.enter_context(contextlib.closing(link.Link()))
 
     def get(self, name):
         if name not in self.running:
-            self.running[name] = create_broker(name, self.bin, self.folder / name.replace(" ", "-"))
+            long_link = self.link if name in cases.LINK_BROKERS else None
+            self.running[name] = create_broker(name, self.bin, self.folder / re.sub(r"\W+", "-", name), long_link)
             self.running[name].start()
         return self.running[name]
 
@@ -162,7 +168,7 @@ class Brokers:
 
     def close(self):
         """Stops every broker, even if stopping another one fails."""
-        with contextlib.ExitStack() as stack:
+        with self.stack as stack:
             stack.callback(shutil.rmtree, self.folder, ignore_errors=True)
             for name in self.running:
                 stack.callback(self.release, name)

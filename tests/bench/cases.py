@@ -8,7 +8,11 @@ NATIVE_CLIENTS = (OURS, LIBRDKAFKA, LIBRDKAFKA_DEFAULTS)
 CLIENTS = (*NATIVE_CLIENTS, FRANZ, JAVA)
 MATCHED_CLIENTS = (OURS, LIBRDKAFKA, FRANZ, JAVA)  # for the cases that give all clients the same settings
 BROKER, KAFKA = "klamm-broker", "Apache Kafka"
-WITH_TLS, WITH_DELAY = "klamm-broker with TLS", "klamm-broker with a delay"
+WITH_TLS = "klamm-broker with TLS"
+FAR_BROKER, FAR_KAFKA = "klamm-broker on a long link", "Apache Kafka on a long link"
+FAR_TUNED_KAFKA = "Apache Kafka on a long link, with socket buffers of -1"
+KAFKAS = (KAFKA, FAR_KAFKA, FAR_TUNED_KAFKA)
+BARE_TCP = "one TCP connection"
 ONE_BROKER, THREE_BROKERS = "one klamm-broker with metrics", "three klamm-brokers with metrics"
 OLD_BROKER = "older klamm-broker"  # takes part in START if --old is given
 LATENCY_RATE = 10_000  # records per second
@@ -18,7 +22,7 @@ LATENCY_RATE = 10_000  # records per second
 class Case:
     name: str
     title: str
-    mode: str  # a mode of the clients' programs, or a case of startup.py
+    mode: str  # a mode of the clients' programs, a case of startup.py, or "tcp"
     subjects: tuple = CLIENTS  # the programs to compare, Klamm's first
     broker: str = BROKER
     size: int = 100
@@ -26,6 +30,7 @@ class Case:
     keys: bool = False
     threads: int = 1
     round_trip: int = 0  # milliseconds
+    megabytes: int = 0  # that a sample moves on a long link
     pinned: bool = False
     acks: str = "1"  # for pinned cases; "all" includes idempotence
     codec: str = "none"
@@ -50,22 +55,22 @@ class Case:
         return self.mode in ("consume", "strings", "commit-all", "commit-record")
 
 
-def over_link(mode, millis, partitions=1):
-    name, title = f"{mode}/{millis}ms", f"{mode} 1,000 B, " + (f"{millis} ms round trip" if millis else "loopback")
-    if partitions > 1:
-        name, title = f"{name}/p{partitions}", f"{title}, {partitions} partitions"
-    broker = WITH_DELAY if millis else BROKER
-    return Case(name, title, mode, size=1000, keys=True, partitions=partitions, round_trip=millis, broker=broker)
+def bare_tcp(millis):
+    case = Case(f"link/tcp/{millis}ms", f"send bytes, {millis} ms round trip", "tcp", (BARE_TCP,), size=1000)
+    return dataclasses.replace(case, round_trip=millis, megabytes=LINK_MEGABYTES[millis])
 
 
-def tuned(label, settings, subjects=(OURS,)):
-    """Returns the cases of LONG_LINKS with further settings."""
-    suffix = "".join(f", {key}={value}" for key, value in settings.items())
-    changes = {"settings": tuple(settings.items()), "subjects": subjects}
-    return [
-        dataclasses.replace(case, name=f"tuned/{label}/{case.name}", title=case.title + suffix, **changes)
-        for case in LONG_LINKS
-    ]
+def over_link(load, millis, partitions, broker=FAR_BROKER):
+    """`load` is "produce", "acks1" or "consume"."""
+    mode, settings = ("produce", (("acks", 1),)) if load == "acks1" else (load, ())
+    prefix, where = LINK_BROKERS[broker]
+    title = f"{mode} 1,000 B, {millis} ms round trip" + f", {partitions} partitions" * (partitions > 1)
+    title += ", acks=1" * bool(settings) + f", on {where}" * (broker != FAR_BROKER)
+    has_all_peers = broker == FAR_BROKER and not settings
+    subjects = (*NATIVE_CLIENTS, FRANZ) if has_all_peers else (OURS, LIBRDKAFKA_DEFAULTS)
+    case = Case(f"{prefix}/{load}/{millis}ms/p{partitions}", title, mode, subjects, broker, 1000, partitions, keys=True)
+    megabytes = (SMALL_BUFFER_MEGABYTES[mode] if broker == FAR_KAFKA else LINK_MEGABYTES)[millis]
+    return dataclasses.replace(case, round_trip=millis, megabytes=megabytes, settings=settings)
 
 
 def on_cluster(mode, title, size):
@@ -104,18 +109,30 @@ def with_partitions(rate, partitions):
     return at_rate(rate, f"/p{partitions}", f", {partitions:,} partitions", partitions=partitions, subjects=subjects)
 
 
+# By round trip: enough that the first quarter covers TCP's slow start, and that the rest has many requests.
+LINK_MEGABYTES = {2: 600, 20: 180, 100: 100}
+SMALL_BUFFER_MEGABYTES = {"produce": {20: 10, 100: 5}, "consume": {20: 25, 100: 15}}
+LINK_BROKERS = {  # the prefix of the cases' names, and a title
+    FAR_BROKER: ("link", BROKER),
+    FAR_TUNED_KAFKA: ("link/tuned-kafka", f"{KAFKA} with socket buffers of -1"),
+    FAR_KAFKA: ("link/kafka", f"{KAFKA} with its default buffers"),
+}
+LONG_LINKS = [(20, 1), (20, 12), (100, 12)]  # the round trip, and the partitions
+LINK_TABLE = {
+    (broker, load): [over_link(load, *shape, broker) for shape in LONG_LINKS]
+    for broker in LINK_BROKERS
+    for load in ("produce", "acks1", "consume")
+    if (broker, load) != (FAR_KAFKA, "acks1")
+}
+LINK_ROWS = sum(LINK_TABLE.values(), [])  # the cases with a goal against librdkafka's defaults
+TCP_LIMITS = {millis: bare_tcp(millis) for millis in LINK_MEGABYTES}
+
 LARGE = with_keys(1000, 1)
-PRODUCE = [LARGE, *(over_link("produce", millis) for millis in (2, 20))]
-CONSUME = [over_link("consume", millis) for millis in (0, 2, 20)]
-PRODUCE_12 = [over_link("produce", millis, 12) for millis in (2, 20, 100)]
-CONSUME_12 = [over_link("consume", millis, 12) for millis in (2, 20, 100)]
-LONG_LINKS = [PRODUCE[2], *PRODUCE_12[1:]]
-TUNINGS = [
-    tuned("requests", {"max.request.size": 8_388_608}),
-    tuned("buffer", {"max.request.size": 8_388_608, "buffer.memory": 134_217_728}),
-    tuned("acks1", {"acks": 1}, (OURS, LIBRDKAFKA_DEFAULTS)),
-    tuned("batches", {"acks": 1, "batch.size": 1_000_000}),
-]
+READ_LARGE = Case("consume/0ms", "consume 1,000 B, loopback", "consume", size=1000, keys=True)
+PRODUCE = [LARGE, *(over_link("produce", millis, 1) for millis in (2, 20))]
+CONSUME = [READ_LARGE, *(over_link("consume", millis, 1) for millis in (2, 20))]
+PRODUCE_12 = [over_link("produce", millis, 12) for millis in (20, 100)]
+CONSUME_12 = [over_link("consume", millis, 12) for millis in (20, 100)]
 CLUSTER = [
     on_cluster("produce", "produce 500 kB", 500_000),
     on_cluster("consume", "consume 500 kB", 500_000),
@@ -144,16 +161,13 @@ MANY_PARTITIONS = [with_partitions(rate, partitions) for partitions in (1000, 10
 EVERYDAY = [*RATES, ON_ONE_BROKER, *NO_LINGER, *MANY_PARTITIONS]
 STRINGS = Case("everyday/strings", "read zstd JSON into strings", "strings", size=1000, partitions=24, codec="zstd")
 
-FULL_SPEED = [*ROWS, *PRODUCE, *CONSUME, *PRODUCE_12, *CONSUME_12, *sum(TUNINGS, []), *CLUSTER, TLS, *PINNED]
+FULL_SPEED = [*TCP_LIMITS.values(), *LINK_ROWS, *ROWS, READ_LARGE, *CLUSTER, TLS, *PINNED]
 ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *LATENCY, IDLE, *ON_KAFKA, *PARTITIONS]))
-QUICK = [RATES[1], STRINGS, PRODUCE[1], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3], PINNED[2]]
-QUICK += [LATENCY[1], START, IDLE]
+QUICK = [RATES[1], STRINGS, TCP_LIMITS[20], PRODUCE[2], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3]]
+QUICK += [PINNED[2], LATENCY[1], START, IDLE]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
-IN_FLIGHT = "Like Java, Klamm has [at most five requests of 1 MiB in flight](../guide/producer.md#long-links)."
 REASONS = {
-    **{case.name: IN_FLIGHT for case in LONG_LINKS},
-    **{case.name: "Without idempotence, batches do not grow beyond 16 KiB." for case in TUNINGS[2]},
     CLUSTER[1].name: "librdkafka reads on one thread for each broker, and Klamm on one for all.",
     CLUSTER[2].name: "As in Java, Klamm commits all 24 positions. librdkafka commits only the one that has changed.",
     LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely.",

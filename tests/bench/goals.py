@@ -45,9 +45,13 @@ def against_librdkafka(results, case):
     return SLOWER if rate < 1 / EQUAL else verdict(rate >= LEAD / EQUAL and cpu <= EQUAL)
 
 
-def against_all_peers(results, case):
-    ratio = results.ratio(case, best_peer(results, case, "rate"), cases.OURS, "rate")
+def not_slower(results, case, peer):
+    ratio = results.ratio(case, peer, cases.OURS, "rate")
     return "" if ratio is None else verdict(not is_better("rate", ratio))
+
+
+def against_all_peers(results, case):
+    return not_slower(results, case, best_peer(results, case, "rate"))
 
 
 def memory(results, case):

@@ -20,7 +20,7 @@ import time
 from klammtest.run import ROOT, run, running
 
 CONGESTION = "cubic"
-INSIDE = "KLAMM_BENCH_INSIDE"
+INSIDE = "KLAMM_BENCH_INSIDE"  # is set in the private namespaces
 IDLE_WANTED = 90.0  # percent idle CPU required before a measurement
 TICKS = os.sysconf("SC_CLK_TCK")
 MEMORY_DISK, ROOM = pathlib.Path("/dev/shm"), 10 * 10**9
@@ -32,6 +32,7 @@ mount -t tmpfs -o huge=always,mode=1777 klamm-bench {MEMORY_DISK} 2>/dev/null
 for net in 127.0.0.0/8 127.0.0.1; do
   ip route replace table local local $net dev lo proto kernel scope host src 127.0.0.1 congctl {CONGESTION} || exit 1
 done
+export {INSIDE}=1
 exec "$@"
 """
 
@@ -43,12 +44,13 @@ def congestion_of_new_connections():
             return client.getsockopt(socket.IPPROTO_TCP, 13, 16).split(b"\0")[0].decode()
 
 
+def has_private_network():
+    return INSIDE in os.environ
+
+
 def enter():
     """Re-executes this program in namespaces with a cubic loopback and a huge-page RAM disk, if it can."""
-    if os.environ.get(INSIDE):
-        return
-    os.environ[INSIDE] = "1"
-    if shutil.which("unshare") and shutil.which("ip"):
+    if not has_private_network() and shutil.which("unshare") and shutil.which("ip"):
         user = [] if os.geteuid() == 0 else ["--map-root-user"]
         within = ["unshare", "--net", "--mount", *user, "sh", "-c", ENTER, "sh"]
         if subprocess.run([*within, "true"], capture_output=True, check=False).returncode == 0:

@@ -68,10 +68,10 @@ def main():
         program, runner, fields = "klamm-broker", functools.partial(BrokerRunner, options.old), BROKER_FIELDS
         selected = cases.chosen(options.cases) or BROKER_CASES
         if any(case.broker != cases.BROKER for case in selected):
-            parser.error("--brokers needs cases without TLS, a delay, an everyday rate or Apache Kafka")
+            parser.error("--brokers needs cases without TLS, a long link, an everyday rate or Apache Kafka")
     if not (options.old / program).exists():
         parser.error(f"{options.old} has no program named {program}")
-    if any(case.subjects[0] != cases.OURS for case in selected):
+    if not (selected := [case for case in selected if case.subjects[0] == cases.OURS]):
         parser.error("only the clients' cases can be compared")
     machine.enter()
     results = Results()

@@ -54,17 +54,27 @@ def bars(axes, results, case, field, scale, title):
     axes.spines["left"].set_visible(False)
 
 
+def tcp_limit(results, case):
+    """Returns the MB/s of one bare TCP connection on the case's long link, or None."""
+    rate = results.median(cases.TCP_LIMITS[case.round_trip], cases.BARE_TCP, "rate") if case.round_trip else None
+    return rate and rate * case.size / 1e6
+
+
 def round_trip(figure, results):
     panels = (cases.PRODUCE, cases.PRODUCE_12, cases.CONSUME, cases.CONSUME_12)
-    row = figure.subplots(1, len(panels), sharey=True)
+    row = figure.subplots(1, len(panels), sharey=True, width_ratios=[len(selected) + 0.5 for selected in panels])
     for axes, selected in zip(row, panels):
         names = [f"{case.round_trip} ms" if case.round_trip else "loopback" for case in selected]
+        for at, case in enumerate(selected):
+            if limit := tcp_limit(results, case):
+                axes.plot((at - 0.14, at + 0.14), (limit, limit), color="0.15", linewidth=2, zorder=1)
+                names[at] += f"\nTCP: {label(limit)}"
         first = selected[0]
         lines(axes, results, selected, names, first.size / 1e6)
         axes.set_title(f"{first.mode.title()}, {first.partitions} partition{'s' * (first.partitions > 1)}")
         axes.set_xlabel("round trip")
     row[0].set_ylabel("MB/s (log scale): higher is better")
-    return f"{GUARANTEES} 1,000-byte records with keys. The round trips are injected delays."
+    return f"{GUARANTEES} 1 kB records with keys. Black bars: one bare TCP connection. Java: loopback only."
 
 
 def everyday(figure, results):
@@ -87,8 +97,8 @@ def partitions(figure, results):
     axes.set(title="Produce 100 B with keys: higher is better", xlabel="partitions")
     axes.set_ylabel("million records/s (log scale)")
     shown = {
-        cases.PRODUCE[1]: "produce 1,000 B\n2 ms round trip",
-        cases.CONSUME[1]: "consume 1,000 B\n2 ms round trip",
+        cases.LARGE: "produce 1,000 B\n1 partition",
+        cases.READ_LARGE: "consume 1,000 B\n1 partition",
         cases.PARTITIONS[0]: "100 B with keys\n1 partition",
         cases.PARTITIONS[2]: "100 B with keys\n1,000 partitions",
     }

@@ -13,6 +13,11 @@ class Results:
         self.path, self.runs = path, stored["runs"]
         self.cells = {(cell["case"], cell["subject"]): cell for cell in stored["cells"]}
 
+    def keep_only(self, cases):
+        """Forgets the cells of all other cases."""
+        names = {case.name for case in cases}
+        self.cells = {key: cell for key, cell in self.cells.items() if cell["case"] in names}
+
     def begin(self, run):
         """Records the conditions of the samples that follow. They replace the samples of earlier runs, cell by cell."""
         self.runs.append(run)

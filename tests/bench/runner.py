@@ -20,7 +20,8 @@ PAYLOAD_BYTES = {False: 400_000, True: 2_000_000}  # more for a codec, so that a
 FEW_PARTITIONS = 24  # more partitions are too slow to create for each sample, and too many files for huge pages
 BACKLOG_RECORDS, BACKLOG_KEYS = 1_000_000, 100_000  # more records would take too long to compress
 BACKLOG_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
-WARM_UP_ROUND_TRIPS, WINDOW_ROUND_TRIPS = 10, 20  # at least, because records arrive in one burst per round trip
+LINK_WARM_UP, LINK_WINDOW = (1, 30), (2, 60)  # at most this many seconds or round trips, whichever is longer
+WARMED_UP = (cases.KAFKA, cases.FAR_TUNED_KAFKA)  # the JIT compiler does not matter at the rates of FAR_KAFKA
 LATENCY_FIELDS = ("p50_us", "p99_us")
 
 
@@ -48,6 +49,14 @@ def final_record_count(topic):
     return now
 
 
+def durations(case, client):
+    """Returns the warm-up and the window, as multiples of --seconds. Both end early once they have their records."""
+    if case.round_trip:
+        return [max(seconds, trips * case.round_trip / 1000) for seconds, trips in (LINK_WARM_UP, LINK_WINDOW)]
+    warm_up = max(client.warm_up, 1 if case.mode == "produce" and case.partitions > FEW_PARTITIONS else 0)
+    return warm_up, client.read_window if case.reads_backlog else 1
+
+
 class Runner:
     """Owns the brokers, and the topic that the samples of one case share. Threading: one thread."""
 
@@ -64,6 +73,8 @@ class Runner:
             return startup.start(name, folder, self.warm, self.seconds)
         if case == cases.IDLE:
             return startup.idle_partitions(self.bin, self.seconds)
+        if case.mode == "tcp":
+            return {"rate": self.brokers.link.bare_rate(case.round_trip, self.count(case) * case.size) / case.size}
         broker, client = self.broker(case.broker), self.clients[subject]
         machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.rate)
         if case.is_everyday:
@@ -95,7 +106,7 @@ class Runner:
         is_new = name not in self.brokers.running
         machine.use_huge_pages(False)
         broker = self.brokers.get(name)
-        if is_new and name == cases.KAFKA:  # warms up its JIT compiler, with many small requests and then large ones
+        if is_new and name in WARMED_UP:  # for its JIT compiler, with many small requests and then large ones
             ours = clients.Klamm(self.bin)
             loads = [(cases.PARTITIONS[1], ours), (dataclasses.replace(cases.LARGE, pinned=True), ours)]
             for case, client in [(cases.PARTITIONS[1], self.clients.get(cases.LIBRDKAFKA, ours)), *loads]:
@@ -115,6 +126,8 @@ class Runner:
 
     def count(self, case):
         """Returns the maximum number of records in a sample."""
+        if case.megabytes:
+            return min(int(case.megabytes * 1e6 * self.seconds), self.max_bytes) // case.size
         if case.reads_backlog and case.mode != "consume":
             return int(BACKLOG_RECORDS * min(1, self.seconds))
         return self.max_bytes // (case.size + 20)
@@ -149,20 +162,17 @@ class Runner:
         return [*client.command(case.mode), *words(options, settings)]
 
     def run(self, case, client, topic, options):
-        """Runs a client's program. Returns the figures that it prints, and its peak memory."""
-        broker, command = topic.broker, self.command(case, client, topic, options)
+        """Runs a client's program. Returns the figures that it prints, and its peak memory and its time."""
+        command = self.command(case, client, topic, options)
         warm = None if case.is_latency else self.warm
-        with broker.round_trip(case.round_trip) if case.round_trip else contextlib.nullcontext():
+        with self.brokers.link.round_trip(case.round_trip) if case.round_trip else contextlib.nullcontext():
             finished = machine.run_measured(command, self.brokers.folder, 30 + 5 * self.seconds, warm=warm)
         if finished.code != 0:
             raise VerificationError(f"exit code {finished.code}: {finished.errors[-600:]} {finished.out[-300:]}")
-        return {"memory_mb": finished.peak} | json.loads(finished.out.strip().splitlines()[-1])
+        return {"memory_mb": finished.peak, "seconds": finished.seconds} | json.loads(finished.out.splitlines()[-1])
 
     def throughput(self, case, client, topic):
-        warm_up = max(client.warm_up, 1 if case.mode == "produce" and case.partitions > FEW_PARTITIONS else 0)
-        warm_up = max(warm_up, WARM_UP_ROUND_TRIPS * case.round_trip / 1000)
-        length = max(client.read_window if case.reads_backlog else 1, WINDOW_ROUND_TRIPS * case.round_trip / 1000)
-        result = self.run(case, client, topic, self.window(case, warm_up, length))
+        result = self.run(case, client, topic, self.window(case, *durations(case, client)))
         return result, {field: result[field] for field in ("rate", "cpu_ns", "memory_mb")}
 
     def produce(self, case, client, topic):
@@ -170,14 +180,14 @@ class Runner:
         result, sample = self.throughput(case, client, topic)
         cpu, stored = machine.cluster_cpu(topic.broker) - cpu, final_record_count(topic) - before
         check_stored(result, stored)
-        if case.round_trip:  # the process that we started is only the node's parent
-            return sample
         return sample | {"broker_us_per_mb": cpu * 1e6 / (stored * case.size / 1e6)}
 
     def consume(self, case, client, topic):
         result, sample = self.throughput(case, client, topic)
         if result["done"] > topic.records():
             raise VerificationError(f"{result['done']} records read, but only {topic.records()} in the topic")
+        if case.round_trip:  # a clock that starts at the first record would flatter a large first fetch
+            sample["rate"] = result["done"] / result["seconds"]
         return sample
 
     def latency(self, case, client, topic):

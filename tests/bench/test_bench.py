@@ -15,6 +15,7 @@ import cases
 import clients
 import everyday
 import goals
+import link
 import payload
 import program
 import report
@@ -97,6 +98,31 @@ class Figures(WithResults):
         table = report.client_table(self.results, [("", FIRST, "rate")])
         self.assertIn("| 200 MB/s | 100 MB/s | **400 MB/s** |", table)
 
+    def test_a_long_link_is_compared_with_librdkafkas_defaults_and_with_bare_tcp(self):
+        self.results.add(cases.TCP_LIMITS[20], cases.BARE_TCP, {"rate": 190_000})
+        for case, rate in zip(cases.LINK_TABLE[cases.FAR_BROKER, "acks1"], (88_000, 86_000)):
+            self.results.add(case, OURS, {"rate": rate})
+            self.results.add(case, cases.LIBRDKAFKA_DEFAULTS, {"rate": 100_000})
+        for row in (f"| 190 MB/s | 88.0 MB/s | 100 MB/s | 0.88× | {MET} |", f"| 0.86× | {MISSED} |"):
+            self.assertIn(row, report.link_goal_table(self.results))
+        for row in ("| 190 | 190 |  |", "| 88.0 / 100 | 86.0 / **100** |  |"):
+            self.assertIn(row, report.link_table(self.results))
+
+    def test_without_root_the_long_links_are_skipped_and_the_page_says_so(self):
+        fake = mock.Mock(sample=mock.Mock(return_value={"rate": 1}))
+        options = argparse.Namespace(rounds=1, minutes=1, seconds=1, busy_ok=True, bin=None)
+        cells = {FIRST: [OURS], cases.LARGE: [OURS]}
+        with mock.patch.object(link, "is_possible", return_value=False), mock.patch.object(sys, "stderr"):
+            self.assertEqual(bench.measure(cells, [], self.results, options, lambda *_: fake), [])
+        fake.sample.assert_called_once_with(cases.LARGE, OURS)
+        self.assertIn(report.LINKS_SKIPPED, report.page(self.results, []))
+
+    def test_the_cells_of_a_removed_case_are_forgotten(self):
+        for case in (FIRST, SECOND):
+            self.results.add(case, OURS, {"rate": 1})
+        self.results.keep_only([SECOND])
+        self.assertEqual(list(self.results.cells), [(SECOND.name, OURS)])
+
     def test_librdkafka_at_its_defaults_gets_no_setting_that_the_case_does_not_name(self):
         client = clients.DefaultLibrdkafka(self.folder)
         tuned = [case for case in cases.ALL if client.name in case.subjects and client.settings(case)]
@@ -138,6 +164,7 @@ class Figures(WithResults):
     def test_cases_are_chosen_by_name_prefix_and_glob(self):
         self.assertEqual(cases.chosen(["keys/100B/p100"]), [cases.PARTITIONS[1]])
         self.assertEqual(cases.chosen(["latency", "pinned/*"]), [*cases.PINNED, *cases.LATENCY])
+        self.assertEqual(cases.chosen(["link"]), [case for case in cases.ALL if case.round_trip])
         self.assertRaises(SystemExit, cases.chosen, ["no-such-case"])
         self.assertLessEqual(set(cases.REASONS), {case.name for case in cases.ALL})
 
