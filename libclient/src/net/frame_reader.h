@@ -49,8 +49,6 @@ class FrameReader {
   void setMaxFrame(std::size_t bytes) noexcept { maxFrame_ = bytes; }
   /// Returns true if a large frame is complete. Call next() before reading more.
   [[nodiscard]] bool full() const noexcept { return largeLength_ != 0 && largeFilled_ == largeLength_; }
-  /// Returns the bytes still missing from a large frame, or 0 if none is in progress.
-  [[nodiscard]] std::size_t missing() const noexcept { return largeLength_ != 0 ? largeLength_ - largeFilled_ : 0; }
   /// Returns the received part of a large frame, without its length, or an empty view. Valid until room().
   [[nodiscard]] BytesView begun() const noexcept { return {large_.bytes.get(), largeLength_ != 0 ? largeFilled_ : 0}; }
   /// Returns the number of bytes received but not yet returned in a frame.

@@ -25,9 +25,6 @@ namespace {
 /// plus headers. Splitting it would cost another iteration here and another wakeup at the peer.
 constexpr int kReadsPerTurn = 4;
 constexpr std::uint64_t kWritePerTurn = (1024 + 64) * 1024;
-/// While reading a large frame, wake only when this many bytes or the rest of the frame have arrived. This also helps
-/// the peer, for which waking us costs more than sending 64 KiB.
-constexpr std::size_t kWakeThreshold = std::size_t{128} * 1024;
 
 std::string systemMessage(int error) { return std::strerror(error); }
 
@@ -352,18 +349,7 @@ void SocketConnection::readSome() {
   if (read == ReadStatus::Filled && options_.tls)
     loop_.post([self = shared_from_this()] { self->onReadable(); });
   else
-    waitForMore();
-}
-
-void SocketConnection::waitForMore() {
-  const auto wanted =
-      options_.tls ? 1 : static_cast<int>(std::clamp<std::size_t>(reader_.missing(), 1, kWakeThreshold));
-  if (wanted != lowWater_) {
-    lowWater_ = wanted;
-    MutexLock lock(mutex_);
-    platform::setWakeThreshold(socket_, wanted);
-  }
-  watcher_->wantRead();
+    watcher_->wantRead();
 }
 
 SocketConnection::ReadStatus SocketConnection::readOnce() {
@@ -642,14 +628,7 @@ bool SocketConnection::isClosed() const {
   return phase_ == Phase::Closed;
 }
 
-TimePoint SocketConnection::lastActive() const {
-  const TimePoint seen(lastActive_.load(std::memory_order_relaxed));
-  const MutexLock lock(mutex_);
-  if (socket_ < 0 || phase_ != Phase::Open) return seen;
-  // Bytes below the wakeup threshold also count as activity. The kernel knows when they arrived.
-  const auto silence = platform::sinceLastReceived(socket_);
-  return silence ? std::max(seen, loop_.now() - *silence) : seen;
-}
+TimePoint SocketConnection::lastActive() const { return TimePoint(lastActive_.load(std::memory_order_relaxed)); }
 
 bool SocketConnection::hasPeerEnded() const {
   const MutexLock lock(mutex_);

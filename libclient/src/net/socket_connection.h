@@ -21,6 +21,9 @@
 namespace klamm::net {
 
 /// Applies SocketOptions, TCP_NODELAY and keep-alive. Ignores failures, since the system defaults also work.
+///
+/// Do not add SO_RCVLOWAT to save wakeups. Linux sizes the receive window by how much is read in a round trip, so on a
+/// long link the window could stay at that threshold for seconds.
 void applyOptions(int socket, const SocketOptions& options, const SocketAddress& peer) noexcept;
 
 /// A connection passes through these phases:
@@ -113,7 +116,6 @@ class SocketConnection final : public Connection,
   void startHandshake();
   void onOpened();
   void readSome();
-  void waitForMore();
   /// The result of a read: more data may be ready, the socket is probably empty, the peer has sent its last frame, or
   /// reading has ended.
   enum class ReadStatus { Filled, Emptied, PeerEnded, Ended };
@@ -148,7 +150,6 @@ class SocketConnection final : public Connection,
   bool handshaking_ = false;
   bool paused_ = false;
   bool reading_ = false;  ///< readSome() is on the stack
-  int lowWater_ = 1;      ///< bytes needed before the socket counts as readable
   Endpoint target_;
   Endpoint remote_;
   Endpoint local_;

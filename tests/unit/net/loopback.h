@@ -45,6 +45,7 @@ class Recorder : public ConnectionHandler {
   void onFrameBegun(Connection&, BytesView front) override {
     MutexLock lock(mutex_);
     fronts_.emplace_back(front.size(), static_cast<char>(front.front()));
+    changed_.notifyAll();
   }
   void onDrained(Connection&) override {
     MutexLock lock(mutex_);
@@ -65,6 +66,12 @@ class Recorder : public ConnectionHandler {
   bool waitFrames(std::size_t count) {
     MutexLock lock(mutex_);
     return changed_.waitUntil(mutex_, systemClock().now() + kTestTimeout, [&] { return frames_.size() >= count; });
+  }
+  /// Waits until `bytes` of an incomplete frame have been read.
+  bool waitBegun(std::size_t bytes) {
+    MutexLock lock(mutex_);
+    return changed_.waitUntil(mutex_, systemClock().now() + kTestTimeout,
+                              [&] { return !fronts_.empty() && fronts_.back().first >= bytes; });
   }
   bool waitDrained() {
     MutexLock lock(mutex_);

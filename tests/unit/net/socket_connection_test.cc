@@ -300,21 +300,17 @@ TEST(Connection, AssemblesFrameArrivingByteByByte) {
   EXPECT_EQ(server->frames().front(), "drop by drop");
 }
 
-TEST(Connection, BytesBelowLowWatermarkCountAsActivity) {
+// Bytes that stay in the socket do not widen TCP's receive window, and make a slow peer look idle.
+TEST(Connection, ReadsEachPartOfLargeFrameAsItArrives) {
   Loopback net;
   auto server = std::make_shared<Recorder>();
   const Socket peer = connectRaw(net.listen([&] { return server; }));
-  EXPECT_TRUE(peer.send(wire(std::string(1'000'000, 'x')).substr(0, 200'000)));
-  ASSERT_TRUE(server->waitOpen());
-  const auto lastActive = [&] { return net.run([&] { return net.accepted.front()->lastActive(); }); };
-  const TimePoint begin = lastActive();
-  TimePoint seen = begin;
-  constexpr int kBelowTheMark = 50'000;
-  for (int sent = 0; sent < kBelowTheMark && seen < begin + std::chrono::milliseconds(20); ++sent) {
-    EXPECT_TRUE(peer.send("x"));
-    seen = lastActive();
-  }
-  EXPECT_GE(seen, begin + std::chrono::milliseconds(20));
+  EXPECT_TRUE(peer.send(wire(std::string(1'000'000, 'x')).substr(0, 4 + 100)));
+  ASSERT_TRUE(server->waitBegun(100));
+  const TimePoint before = net.run([&] { return net.accepted.front()->lastActive(); });
+  EXPECT_TRUE(peer.send("x"));
+  ASSERT_TRUE(server->waitBegun(101));
+  EXPECT_GT(net.run([&] { return net.accepted.front()->lastActive(); }), before);
 }
 
 TEST(Connection, ClosesWhenPeerHalfCloses) {

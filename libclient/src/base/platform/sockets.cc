@@ -67,20 +67,6 @@ void setCongestionControl([[maybe_unused]] int socket, [[maybe_unused]] std::str
 #endif
 }
 
-void setWakeThreshold(int socket, int bytes) noexcept {
-  if (usesLinuxCalls()) (void)::setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
-}
-
-std::optional<std::chrono::milliseconds> sinceLastReceived([[maybe_unused]] int socket) noexcept {
-#ifdef __linux__
-  tcp_info info = {};
-  socklen_t size = sizeof(info);
-  if (usesLinuxCalls() && ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0)
-    return std::chrono::milliseconds(info.tcpi_last_data_recv);
-#endif
-  return std::nullopt;
-}
-
 bool hasPeerEnded(int socket) noexcept {
 #ifdef __linux__
   if (usesLinuxCalls()) return pendingEvents(socket, POLLRDHUP) != 0;

@@ -3,9 +3,7 @@
 
 #include <sys/socket.h>
 
-#include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 namespace klamm::platform {
@@ -22,11 +20,6 @@ namespace klamm::platform {
 
 /// Selects a congestion control algorithm, if the system has it.
 void setCongestionControl(int socket, std::string_view name) noexcept;
-/// Asks the system to report the socket as readable only once `bytes` have arrived. The portable form does nothing,
-/// because a slow sender would look idle without sinceLastReceived().
-void setWakeThreshold(int socket, int bytes) noexcept;
-/// Returns the time since data last arrived, if the system records it.
-[[nodiscard]] std::optional<std::chrono::milliseconds> sinceLastReceived(int socket) noexcept;
 /// Returns true if the peer has closed its side or reset the connection. Consumes nothing. The portable form may see a
 /// close only after the data before it has been read.
 [[nodiscard]] bool hasPeerEnded(int socket) noexcept;
