@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -45,7 +45,8 @@ struct BatchQueue {
   const std::int32_t partition;
 
   SpinLock lock;
-  std::deque<std::unique_ptr<Batch>> batches KLAMM_GUARDED_BY(lock);
+  /// A list, because even an empty deque allocates about 600 bytes, and a producer may have thousands of partitions.
+  std::list<std::unique_ptr<Batch>> batches KLAMM_GUARDED_BY(lock);
   std::size_t stickyBytes KLAMM_GUARDED_BY(lock) = 0;  ///< bytes appended since this became the sticky partition
   std::uint64_t nextBatchNumber KLAMM_GUARDED_BY(lock) = 0;
   std::size_t lastCallbackBytes KLAMM_GUARDED_BY(lock) =

@@ -57,7 +57,7 @@ std::vector<Batch*> enqueue(Batch& whole, std::vector<std::unique_ptr<Batch>> ow
   try {
     handOver(whole, parts);
   } catch (...) {
-    queue.batches.erase(at, at + std::ssize(parts));
+    queue.batches.erase(at, std::next(at, std::ssize(parts)));
     throw;
   }
   return parts;
