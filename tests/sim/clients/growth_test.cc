@@ -86,6 +86,16 @@ TEST_P(GrownBatches, ExpireOnlyOnceIfTheLinkSlowsDown) {
   });
 }
 
+TEST_P(GrownBatches, OfSeveralPartitionsNameTheCureForASlowLink) {
+  run(12, [&] {
+    EXPECT_THAT(flood(30'000), IsEmpty());
+    link().setBandwidth(kSlowLink);
+    const std::vector<std::string> errors = flood(3000);
+    EXPECT_FALSE(errors.empty());
+    EXPECT_THAT(errors, Each(HasSubstr("set batch.size=16384")));
+  });
+}
+
 TEST_P(GrownBatches, ExpireOnlyOnceIfTheBrokerHasALowRequestLimit) {
   run(1, [&] {
     link().setMaxRequest(200'000);

@@ -1,11 +1,16 @@
 // Batches that grow because batch.size is not set.
 
+#include <gmock/gmock.h>
+
 #include <algorithm>
 
 #include "unit/producer/sender_harness.h"
 
 namespace klamm::producer {
 namespace {
+
+using ::testing::Contains;
+using ::testing::HasSubstr;
 
 /// Records have 1,000 bytes, so that 16 fit in batch.size.
 class Growth : public SenderHarness {
@@ -310,18 +315,17 @@ TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
   EXPECT_EQ(stored, 25);
 }
 
-TEST_F(Growth, NothingGrowsAfterTheBrokerHasRefusedABatchToTheEnd) {
+TEST_F(Growth, NothingGrowsForADayAfterTheBrokerHasRefusedABatchToTheEnd) {
   settings.retries = 3;
   open();
   sendApart({40});
   lose(4, ErrorCode::NetworkException);
   EXPECT_EQ(resultsEndingIn("!NETWORK_EXCEPTION"), 40);
   EXPECT_EQ(largestBatchLater(), 16);
+  EXPECT_THAT(warnings, Contains(HasSubstr("set max.request.size")));
 
-  ASSERT_TRUE(append(std::string(50'000, 'x')));
-  sender->drive();
-  respondWithSuccess(takeProduceRequest());
-  EXPECT_EQ(largestBatchLater(), 990) << "the broker has since taken a larger request";
+  advance(std::chrono::hours(24));
+  EXPECT_EQ(largestBatchLater(), 990);
 }
 
 TEST_F(Growth, BatchesGrowAgainAfterTimeoutsHaveClosedTheirConnection) {

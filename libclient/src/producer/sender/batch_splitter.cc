@@ -6,7 +6,6 @@
 #include <new>
 #include <utility>
 
-#include "client/errors/cause.h"
 #include "producer/sender/split.h"
 
 namespace klamm::producer {
@@ -17,6 +16,9 @@ constexpr std::chrono::seconds kSurelyRemembered{10};
 /// Apache Kafka measures that pause from the last batch's timestamp, and allows a day by default. This limit must
 /// exceed the time that records wait in the buffer, or a backlog would slow itself down.
 constexpr Millis kRecentTimestamp = std::chrono::hours(1);
+/// How long no batch grows after one has failed at a broker's request limit. The limit may be raised meanwhile, or the
+/// connections may have been closed for another reason.
+constexpr std::chrono::hours kPauseAfterRefusal{24};
 
 bool isRecent(std::int64_t timestamp, const Clock& clock) noexcept {
   return timestamp >= clock.wallMillis() - kRecentTimestamp.count();
@@ -34,6 +36,8 @@ bool hasGrownBatch(const DrainedRequest& request) noexcept {
   return std::ranges::any_of(request.batches, [](const auto& batch) { return batch->isGrown; });
 }
 
+}  // namespace
+
 std::string cureFor(const Setback& setback) {
   if (setback.isTimeout)
     return fmt::format("if the link is too slow for requests of {} bytes, set batch.size=16384", setback.bytes);
@@ -41,8 +45,6 @@ std::string cureFor(const Setback& setback) {
       "if the broker refuses requests of {} bytes, set max.request.size below its socket.request.max.bytes",
       setback.bytes);
 }
-
-}  // namespace
 
 BatchSplitter::BatchSplitter(RecordAccumulator& accumulator, IdempotentState& idempotence, BatchCompleter& completer,
                              const Clock& clock, const Log& log)
@@ -102,10 +104,9 @@ void BatchSplitter::learnLimit(DrainedRequest& request, ErrorCode error) {
 
 void BatchSplitter::learnFromResponse(DrainedRequest& request, TimePoint now) const noexcept {
   BrokerState& node = *request.node;
-  const std::size_t bytes = request.bytes();
-  node.limit.onResponse(bytes, std::chrono::duration<double>(now - request.sentAt) / settings_.requestTimeout, now);
+  const double share = std::chrono::duration<double>(now - request.sentAt) / settings_.requestTimeout;
+  node.limit.onResponse(request.bytes(), share, now);
   node.largestAnswered = std::max(node.largestAnswered, request.plainBytes());
-  if (bytes >= node.setback.bytes) node.setback = {};  // the size was not the cause
   for (const auto& batch : request.batches) batch->disconnects = 0;
 }
 
@@ -114,12 +115,13 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   if (isTimeout) node.timedOutAt = now;
   // After a timeout we close the connection ourselves. Counting that would make a slow link look like a request limit.
   const bool isDisconnect = request.sentAt > node.timedOutAt;
-  bool isSetback = isTimeout;
+  std::int32_t disconnects = 0;
   for (const auto& batch : request.batches) {
     batch->disconnects = batch->isGrown && isDisconnect ? batch->disconnects + 1 : 0;
-    isSetback = isSetback || batch->disconnects >= ProducerSettings::kDisconnectsBeforeSetback;
+    disconnects = std::max(disconnects, batch->disconnects);
   }
 
+  const bool isSetback = isTimeout || disconnects >= ProducerSettings::kDisconnectsBeforeSetback;
   if (isSetback) {
     node.limit.onSetback();
     node.largestAnswered = 0;
@@ -128,18 +130,23 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   node.limit.onLost(request.bytes(), now);
   if (!isSetback) return;
   node.setback = {.at = now, .bytes = request.bytes(), .isTimeout = isTimeout};
-  log_.info("broker {} did not respond to {} bytes; sending smaller batches", node.id, request.bytes());
+  if (isTimeout) log_.info("broker {} did not respond in time; {}", node.id, cureFor(node.setback));
+  // The expired records name the cure too, but a short program may end before that.
+  if (disconnects == ProducerSettings::kDisconnectsBeforeSetback)
+    log_.warn("broker {} closed the connection twice; {}", node.id, cureFor(node.setback));
 }
 
-Error BatchSplitter::onUndelivered(const Batch& batch, BrokerState& node, const Error& error) {
-  if (batch.disconnects >= ProducerSettings::kDisconnectsBeforeSetback) node.limit.onRefused(batch.size);
-  if (node.setback.at < batch.createdAt) return error;
-  return {error.code(), client::causeOf(error) + "; " + cureFor(node.setback)};
+/// A link that is still slow cannot prove large sizes again. But a broker with a request limit responds promptly up to
+/// that limit, so each new trial would fail another batch. The other brokers probably have the same limit.
+void BatchSplitter::onUndelivered(const Batch& batch) noexcept {
+  if (batch.disconnects >= ProducerSettings::kDisconnectsBeforeSetback)
+    growsAgainAt_ = clock_.now() + kPauseAfterRefusal;
 }
 
 std::size_t BatchSplitter::allowedSize(const Topic& topic, const BrokerState& node) const noexcept {
   if (topic.limit.ceiling() < settings_.batchSize) return topic.limit.ceiling();
   const std::size_t usual = topic.ungrownSize(settings_.batchSize);
+  if (clock_.now() < growsAgainAt_) return usual;
   return std::max(std::min(topic.limit.allowed(), topic.ungrownSize(node.limit.allowed())), usual);
 }
 

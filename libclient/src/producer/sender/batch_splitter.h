@@ -4,11 +4,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "base/logging.h"
 #include "producer/sender/batch_completer.h"
 
 namespace klamm::producer {
+
+/// Returns the setting that would have avoided a setback, if the size of the request was its cause.
+[[nodiscard]] std::string cureFor(const Setback& setback);
 
 /// Decides when to split a batch, and when nothing may follow it.
 ///
@@ -29,9 +33,8 @@ class BatchSplitter {
   void holdFollowers(const DrainedRequest& request) const noexcept;
   /// Tells the broker's RequestLimit how the request ended. `error` is that of the connection, if any.
   void learnLimit(DrainedRequest& request, ErrorCode error);
-  /// Records that a batch has run out of time or retries, although `node` can be reached. Returns `error`, with the
-  /// cure added if large requests are the likely cause.
-  [[nodiscard]] static Error onUndelivered(const Batch& batch, BrokerState& node, const Error& error);
+  /// Records that a batch has run out of time or retries, although its broker can be reached.
+  void onUndelivered(const Batch& batch) noexcept;
   /// Returns true if the batch was never sent, and has grown past what its topic and its broker allow.
   [[nodiscard]] bool needsSplit(const Batch& first, const BrokerState& node) const noexcept;
   /// Splits the queue's first batch to the size that its topic and its broker allow.
@@ -54,6 +57,8 @@ class BatchSplitter {
   BatchCompleter& completer_;
   const Clock& clock_;
   const Log& log_;
+
+  TimePoint growsAgainAt_ = TimePoint::min();
 };
 
 }  // namespace klamm::producer

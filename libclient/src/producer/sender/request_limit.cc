@@ -13,15 +13,12 @@ constexpr double kSlowShare = 1.0 / 4;
 
 }  // namespace
 
-std::size_t RequestLimit::allowed() const noexcept {
-  return refused_ > 0 ? 0 : std::min(ceiling_, kRequestGrowth * prompt_);
-}
+std::size_t RequestLimit::allowed() const noexcept { return std::min(ceiling_, kRequestGrowth * prompt_); }
 
 void RequestLimit::onResponse(std::size_t size, double share, TimePoint now) noexcept {
   if (share <= kPromptShare) prompt_ = std::max(prompt_, size);
   if (share > kSlowShare) prompt_ = 0;
   if (now >= forgetAt_) ceiling_ = SIZE_MAX;
-  if (size >= refused_) refused_ = 0;
 }
 
 void RequestLimit::onLost(std::size_t size, TimePoint now) noexcept {

@@ -15,10 +15,6 @@ namespace klamm::producer {
 ///
 ///     64 KiB prompt --> 256 KiB prompt --> 1 MB times out --> batch.size, then at most 250 kB for a minute
 ///
-/// A batch that times out makes the link prove each size again, and a link that is still slow cannot. But a broker with
-/// a request limit responds promptly up to that limit, so each new trial would fail another batch. After the first,
-/// batches therefore do not grow until the broker has responded to a request of that size.
-///
 /// All sizes are bytes on the wire. Threading: guarded by the sender's lock.
 class RequestLimit {
  public:
@@ -34,14 +30,11 @@ class RequestLimit {
   void onLost(std::size_t size, TimePoint now) noexcept;
   /// Records a timeout or a repeated disconnect. Call it before onLost().
   void onSetback() noexcept { prompt_ = 0; }
-  /// Records that a batch has failed because the broker kept closing the connection.
-  void onRefused(std::size_t size) noexcept { refused_ = std::max(refused_, size); }
 
  private:
   std::size_t prompt_ = ProducerSettings::kDefaultBatchSize;  ///< the largest request that got a prompt response
   std::size_t ceiling_ = SIZE_MAX;
   TimePoint forgetAt_ = TimePoint::max();
-  std::size_t refused_ = 0;  ///< the size of such a batch, or 0
 };
 
 }  // namespace klamm::producer

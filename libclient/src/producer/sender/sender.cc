@@ -707,7 +707,12 @@ Error Sender::expiredError(const Batch& batch) const {
 Error Sender::giveUp(const Batch& batch, const Error& error) {
   const auto node = nodes_.find(stateOf(batch.queue).leader);
   const bool isReachable = node != nodes_.end() && node->second && !node->second->connectFailure;
-  return isReachable ? BatchSplitter::onUndelivered(batch, *node->second, error) : error;
+  if (!isReachable) return error;  // an outage says nothing about sizes
+
+  splitter_.onUndelivered(batch);
+  const Setback& setback = node->second->setback;
+  if (setback.at < batch.createdAt) return error;
+  return {error.code(), client::causeOf(error) + "; " + cureFor(setback)};
 }
 
 void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions) {

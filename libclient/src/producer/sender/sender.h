@@ -144,7 +144,8 @@ class Sender {
   void expire(TimePoint now, SenderActions& actions);
   void expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions);
   [[nodiscard]] Error expiredError(const Batch& batch) const;
-  /// Records that the batch has run out of time or retries. Returns the error for its records.
+  /// Records that the batch has run out of time or retries. Returns `error`, with the cure if large requests may be the
+  /// cause.
   [[nodiscard]] Error giveUp(const Batch& batch, const Error& error);
   void dropAborted(SenderActions& actions);
   /// Returns true if the queue's first batch must fail, because its transaction will be aborted.
