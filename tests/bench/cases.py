@@ -55,9 +55,16 @@ class Case:
         return self.mode in ("consume", "strings", "commit-all", "commit-record")
 
 
-def bare_tcp(millis):
-    case = Case(f"link/tcp/{millis}ms", f"send bytes, {millis} ms round trip", "tcp", (BARE_TCP,), size=1000)
+def bare_tcp(millis, from_start=False):
+    """With `from_start`, the connection is timed like a consumer, and otherwise like a producer."""
+    mode = "tcp-from-start" if from_start else "tcp"
+    case = Case(f"link/{mode}/{millis}ms", f"send bytes, {millis} ms round trip", mode, (BARE_TCP,), size=1000)
     return dataclasses.replace(case, round_trip=millis, megabytes=LINK_MEGABYTES[millis])
+
+
+def tcp_limit(case):
+    """Returns the case of one bare TCP connection that has the same link and clock."""
+    return bare_tcp(case.round_trip, from_start=case.reads_backlog)
 
 
 def over_link(load, millis, partitions, broker=FAR_BROKER):
@@ -125,7 +132,7 @@ LINK_TABLE = {
     if (broker, load) != (FAR_KAFKA, "acks1")
 }
 LINK_ROWS = sum(LINK_TABLE.values(), [])  # the cases with a goal against librdkafka's defaults
-TCP_LIMITS = {millis: bare_tcp(millis) for millis in LINK_MEGABYTES}
+TCP_LIMITS = [bare_tcp(millis, from_start) for millis in LINK_MEGABYTES for from_start in (False, True)]
 
 LARGE = with_keys(1000, 1)
 READ_LARGE = Case("consume/0ms", "consume 1,000 B, loopback", "consume", size=1000, keys=True)
@@ -161,9 +168,9 @@ MANY_PARTITIONS = [with_partitions(rate, partitions) for partitions in (1000, 10
 EVERYDAY = [*RATES, ON_ONE_BROKER, *NO_LINGER, *MANY_PARTITIONS]
 STRINGS = Case("everyday/strings", "read zstd JSON into strings", "strings", size=1000, partitions=24, codec="zstd")
 
-FULL_SPEED = [*TCP_LIMITS.values(), *LINK_ROWS, *ROWS, READ_LARGE, *CLUSTER, TLS, *PINNED]
+FULL_SPEED = [*TCP_LIMITS, *LINK_ROWS, *ROWS, READ_LARGE, *CLUSTER, TLS, *PINNED]
 ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *LATENCY, IDLE, *ON_KAFKA, *PARTITIONS]))
-QUICK = [RATES[1], STRINGS, TCP_LIMITS[20], PRODUCE[2], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3]]
+QUICK = [RATES[1], STRINGS, bare_tcp(20), PRODUCE[2], CONSUME_12[0], *CLUSTER, PARTITIONS[1], TLS, ON_KAFKA[3]]
 QUICK += [PINNED[2], LATENCY[1], START, IDLE]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.

@@ -71,14 +71,16 @@ class Link:
         finally:
             self.process.stdin.write(struct.pack("d", 0))
 
-    def bare_rate(self, millis, size):
-        """Returns the bytes per second of one TCP connection. The first quarter of `size` is the warm-up."""
+    def bare_rate(self, millis, size, from_start):
+        """Returns the bytes per second of one TCP connection. Unless `from_start`, the first quarter is a warm-up."""
         with socket.create_server((NEAR, 0)) as listener, self.round_trip(millis):
             send = f"exec dd if=/dev/zero bs=1M status=none > /dev/tcp/{NEAR}/{listener.getsockname()[1]}"
+            begin = time.monotonic()
             with running(*self.at_far_end, "bash", "-c", send, stderr=subprocess.DEVNULL), listener.accept()[0] as peer:
-                receive(peer, size // 4)
-                begin = time.monotonic()
-                return receive(peer, size * 3 // 4) / (time.monotonic() - begin)
+                if not from_start:
+                    size -= receive(peer, size // 4)
+                    begin = time.monotonic()
+                return receive(peer, size) / (time.monotonic() - begin)
 
 
 def receive(connection, size):

@@ -56,7 +56,7 @@ def bars(axes, results, case, field, scale, title):
 
 def tcp_limit(results, case):
     """Returns the MB/s of one bare TCP connection on the case's long link, or None."""
-    rate = results.median(cases.TCP_LIMITS[case.round_trip], cases.BARE_TCP, "rate") if case.round_trip else None
+    rate = results.median(cases.tcp_limit(case), cases.BARE_TCP, "rate") if case.round_trip else None
     return rate and rate * case.size / 1e6
 
 

@@ -176,8 +176,8 @@ librdkafka runs twice. With its *defaults*, a retry can repeat or reorder record
 
 {shown}
 
-The long links [delay IP packets](method.md#long-links), so TCP's window limits every client.
-The records have 1 kB and a key. A consumer's rate includes the time to connect and TCP's slow start.
+The long links [delay IP packets](method.md#long-links), so no client can exceed TCP's window.
+The records have 1 kB and a key. A consumer's rate includes the time to connect and TCP's slow start, like that of TCP from its start.
 
 {link_table(results)}
 {client_table(results, [(case.title, case, "rate") for case in cases.CLUSTER])}
@@ -219,7 +219,7 @@ def goal_table(results):
 
 
 def tcp_limit(results, case):
-    return with_unit(results, cases.TCP_LIMITS[case.round_trip], BARE_TCP, "rate") if case.round_trip else ""
+    return with_unit(results, cases.tcp_limit(case), BARE_TCP, "rate") if case.round_trip else ""
 
 
 def link_goal_table(results):
@@ -354,8 +354,10 @@ def link_table(results):
         rates = [marked(results, case, "rate", client, [rival]) for client, rival in (both, both[::-1])]
         return " / ".join(rates).replace(" MB/s", "") if any(rates) else ""
 
-    limits = (tcp_limit(results, case) for case in cases.LINK_TABLE[cases.FAR_BROKER, "produce"])
-    rows = [["none", BARE_TCP, *(limit.removesuffix(" MB/s") for limit in limits)]]
+    def limits(load):
+        return (tcp_limit(results, case).removesuffix(" MB/s") for case in cases.LINK_TABLE[cases.FAR_BROKER, load])
+
+    rows = [["none", BARE_TCP, *limits("produce")], ["", "the same, from its start", *limits("consume")]]
     for (broker, load), selected in cases.LINK_TABLE.items():
         where = cases.LINK_BROKERS[broker][1] if load == "produce" else ""
         rows.append([where, "produce with `acks=1`" if load == "acks1" else load, *map(pair, selected)])

@@ -73,8 +73,9 @@ class Runner:
             return startup.start(name, folder, self.warm, self.seconds)
         if case == cases.IDLE:
             return startup.idle_partitions(self.bin, self.seconds)
-        if case.mode == "tcp":
-            return {"rate": self.brokers.link.bare_rate(case.round_trip, self.count(case) * case.size) / case.size}
+        if subject == cases.BARE_TCP:
+            size, from_start = self.count(case) * case.size, case.mode == "tcp-from-start"
+            return {"rate": self.brokers.link.bare_rate(case.round_trip, size, from_start) / case.size}
         broker, client = self.broker(case.broker), self.clients[subject]
         machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.rate)
         if case.is_everyday:

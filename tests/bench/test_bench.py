@@ -99,7 +99,7 @@ class Figures(WithResults):
         self.assertIn("| 200 MB/s | 100 MB/s | **400 MB/s** |", table)
 
     def test_a_long_link_is_compared_with_librdkafkas_defaults_and_with_bare_tcp(self):
-        self.results.add(cases.TCP_LIMITS[20], cases.BARE_TCP, {"rate": 190_000})
+        self.results.add(cases.bare_tcp(20), cases.BARE_TCP, {"rate": 190_000})
         for case, rate in zip(cases.LINK_TABLE[cases.FAR_BROKER, "acks1"], (88_000, 86_000)):
             self.results.add(case, OURS, {"rate": rate})
             self.results.add(case, cases.LIBRDKAFKA_DEFAULTS, {"rate": 100_000})
