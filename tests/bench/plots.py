@@ -27,7 +27,7 @@ def lines(axes, results, selected, names, scale, field="rate"):
         is_ours = client == cases.OURS
         if points:
             axes.plot(*zip(*points), color=colour, marker=marker, linewidth=2.6 if is_ours else 1.3, zorder=2 + is_ours)
-        offset = (7, 5) if field == "rate" else (-18, -14)  # on the better side, where the peers should not be
+        offset = (9, 4) if field == "rate" else (-18, -14)  # on the better side, where the peers should not be
         for at, figure in points if is_ours else []:
             axes.annotate(label(figure), (at, figure), offset, textcoords="offset points", color=colour, weight="bold")
     axes.set_yscale("log")
@@ -67,7 +67,7 @@ def round_trip(figure, results):
         names = [f"{case.round_trip} ms" if case.round_trip else "loopback" for case in selected]
         for at, case in enumerate(selected):
             if limit := tcp_limit(results, case):
-                axes.plot((at - 0.14, at + 0.14), (limit, limit), color="0.15", linewidth=2, zorder=1)
+                axes.plot(at, limit, "_", color="0.15", markersize=14, markeredgewidth=2, zorder=1)
                 names[at] += f"\nTCP: {label(limit)}"
         first = selected[0]
         lines(axes, results, selected, names, first.size / 1e6)
