@@ -54,7 +54,7 @@ struct ProducerSettings {
   client::MetricsWindow metricsWindow = {};
 
   /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large.
-  /// With too few retries, a request that breaks its connection would fail before its batches are sent in smaller ones.
+  /// With too few retries, the batches of a request that breaks its connection would fail before requests get smaller.
   [[nodiscard]] bool growsBatches() const noexcept {
     return adaptsBatchSize && acks != Acks::None && retries >= kDisconnectsBeforeSetback;
   }

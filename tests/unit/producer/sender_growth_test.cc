@@ -328,6 +328,23 @@ TEST_F(Growth, NothingGrowsForADayAfterTheBrokerHasRefusedABatchToTheEnd) {
   EXPECT_EQ(largestBatchLater(), 990);
 }
 
+TEST_F(Growth, RequestsThatShareAClosedConnectionCauseOneWarning) {
+  open(2);
+  respondWithSuccess(sendAll(60));
+  sendApart({30}, 0);
+  sendApart({30}, 1);
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    ASSERT_EQ(pendingRequestCount(), 2U);
+    TakenRequest first = takeProduceRequest();
+    TakenRequest second = takeProduceRequest();
+    first.fail(ErrorCode::NetworkException);
+    clock.advance(500ms);  // the retries must not share a request
+    second.fail(ErrorCode::NetworkException);
+    advance(2s);
+  }
+  EXPECT_THAT(warnings, Contains(HasSubstr("set max.request.size")).Times(1));
+}
+
 TEST_F(Growth, BatchesGrowAgainAfterTimeoutsHaveClosedTheirConnection) {
   turnOffIdempotence();
   settings.retries = 3;

@@ -1,7 +1,5 @@
 #include "producer/sender/batch_splitter.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <new>
 #include <utility>
@@ -38,12 +36,10 @@ bool hasGrownBatch(const DrainedRequest& request) noexcept {
 
 }  // namespace
 
-std::string cureFor(const Setback& setback) {
-  if (setback.isTimeout)
-    return fmt::format("if the link is too slow for requests of {} bytes, set batch.size=16384", setback.bytes);
-  return fmt::format(
-      "if the broker refuses requests of {} bytes, set max.request.size below its socket.request.max.bytes",
-      setback.bytes);
+/// It names no size, because the requests beside the one that was too large fail too.
+const char* cureFor(const Setback& setback) noexcept {
+  if (setback.isTimeout) return "if the link is too slow for large batches, set batch.size=16384";
+  return "if the broker refuses large requests, set max.request.size below its socket.request.max.bytes";
 }
 
 BatchSplitter::BatchSplitter(RecordAccumulator& accumulator, IdempotentState& idempotence, BatchCompleter& completer,
@@ -128,12 +124,21 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   }
   if (!hasGrownBatch(request)) return;
   node.limit.onLost(request.bytes(), now);
-  if (!isSetback) return;
-  node.setback = {.at = now, .bytes = request.bytes(), .isTimeout = isTimeout};
-  if (isTimeout) log_.info("broker {} did not respond in time; {}", node.id, cureFor(node.setback));
-  // The expired records name the cure too, but a short program may end before that.
-  if (disconnects == ProducerSettings::kDisconnectsBeforeSetback)
-    log_.warn("broker {} closed the connection twice; {}", node.id, cureFor(node.setback));
+  if (isSetback) noteSetback(node, {.at = now, .isTimeout = isTimeout});
+}
+
+/// The expired records name the cure too, but a short program may end before that.
+void BatchSplitter::noteSetback(BrokerState& node, const Setback& setback) const {
+  const Setback last = std::exchange(node.setback, setback);
+  // Otherwise each request on the connection, and each retry, would log the same line.
+  if (last.isTimeout == setback.isTimeout && last.at > setback.at - RequestLimit::kForgetAfter) return;
+
+  if (setback.isTimeout) {
+    log_.info("broker {} did not respond in time; {}", node.id, cureFor(setback));
+  } else {
+    log_.warn("broker {} closed the connection twice; {}. If these records fail, batches stay small for a day", node.id,
+              cureFor(setback));
+  }
 }
 
 /// A link that is still slow cannot prove large sizes again. But a broker with a request limit responds promptly up to

@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <string>
 
 #include "base/logging.h"
 #include "producer/sender/batch_completer.h"
@@ -12,7 +11,7 @@
 namespace klamm::producer {
 
 /// Returns the setting that would have avoided a setback, if the size of the request was its cause.
-[[nodiscard]] std::string cureFor(const Setback& setback);
+[[nodiscard]] const char* cureFor(const Setback& setback) noexcept;
 
 /// Decides when to split a batch, and when nothing may follow it.
 ///
@@ -46,6 +45,7 @@ class BatchSplitter {
   [[nodiscard]] bool goesAlone(const Batch& batch, bool isLinkOnTrial, TimePoint now) const noexcept;
   void learnFromResponse(DrainedRequest& request, TimePoint now) const noexcept;
   void learnFromLoss(DrainedRequest& request, bool isTimeout, TimePoint now) const;
+  void noteSetback(BrokerState& node, const Setback& setback) const;
   /// Returns the size before compression up to which a grown batch is sent whole.
   [[nodiscard]] std::size_t allowedSize(const Topic& topic, const BrokerState& node) const noexcept;
   /// Queues the parts of `whole`. Returns their number, or 0 if it cannot be split.

@@ -21,7 +21,6 @@ namespace klamm::producer {
 /// A request with grown batches that timed out, or lost its connection again. Threading: value type.
 struct Setback {
   TimePoint at = TimePoint::min();
-  std::size_t bytes = 0;
   bool isTimeout = false;
 };
 
