@@ -127,7 +127,7 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   if (isSetback) noteSetback(node, {.at = now, .isTimeout = isTimeout});
 }
 
-/// The expired records name the cure too, but a short program may end before that.
+/// Records a setback, and logs its cure. Expired records name it too, but a short program may end before that.
 void BatchSplitter::noteSetback(BrokerState& node, const Setback& setback) const {
   const Setback last = std::exchange(node.setback, setback);
   // Otherwise each request on the connection, and each retry, would log the same line.
@@ -136,8 +136,8 @@ void BatchSplitter::noteSetback(BrokerState& node, const Setback& setback) const
   if (setback.isTimeout) {
     log_.info("broker {} did not respond in time; {}", node.id, cureFor(setback));
   } else {
-    log_.warn("broker {} closed the connection twice; {}. If these records fail, batches stay small for a day", node.id,
-              cureFor(setback));
+    log_.warn("broker {} closed the connection twice; {}. If this makes records fail, batches stay small for a day",
+              node.id, cureFor(setback));
   }
 }
 
