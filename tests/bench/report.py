@@ -177,7 +177,8 @@ librdkafka runs twice. With its *defaults*, a retry can repeat or reorder record
 {shown}
 
 The long links [delay IP packets](method.md#long-links), so no client can exceed TCP's window.
-The records have 1 kB and a key. A consumer's rate includes the time to connect and TCP's slow start, like that of TCP from its start.
+The records have 1 kB and a key.
+A consumer's rate includes the time to connect and TCP's slow start, like that of TCP from its start.
 
 {link_table(results)}
 {client_table(results, [(case.title, case, "rate") for case in cases.CLUSTER])}
