@@ -22,7 +22,6 @@
 #include "base/shared_library.h"
 #include "base/text.h"
 #include "base/time_limit.h"
-#include "net/tls/authority.h"
 #include "net/tls/context.h"
 
 namespace klamm {
@@ -93,8 +92,6 @@ class Transfer {
 
   Result<HttpResponse> run(const std::atomic<bool>& cancelled) {
     if (easy_ == nullptr || multi_ == nullptr) throw std::bad_alloc();
-    if (lowerCase(request_.url).starts_with("https://"))
-      KLAMM_TRY(net::refuseFalseAuthorities(tls_, ErrorCode::SaslAuthenticationFailed));
     KLAMM_TRY(addHeaders());
     setOptions();
     setTlsOptions();

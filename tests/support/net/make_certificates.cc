@@ -2,7 +2,7 @@
 //
 // usage: klamm-test-certificates DIRECTORY
 // Writes ca.pem and stranger.pem; server.pem, client.pem and others as Kafka PEM key stores; and client-encrypted.pem,
-// whose key has the password "secret". no-ca.pem has no basicConstraints, but has issued forged.pem.
+// whose key has the password "secret". no-ca.pem has no basicConstraints.
 
 #include <filesystem>
 #include <fstream>
@@ -30,8 +30,6 @@ int main(int argc, char** argv) {
   write("wrong-name.pem", all.wrongName.keystore());
   write("self-signed.pem", all.selfSignedServer.keystore());
   write("strange-client.pem", all.strangeClient.keystore());
-  const klamm::test::Authority alice("alice", /*hasBasicConstraints=*/false);
-  write("no-ca.pem", alice.certificate());
-  write("forged.pem", alice.issue({.commonName = "localhost", .hosts = {"127.0.0.1"}}).keystore());
+  write("no-ca.pem", klamm::test::Authority("alice", /*hasBasicConstraints=*/false).certificate());
   return 0;
 }

@@ -25,7 +25,6 @@ _MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 _ISSUER = "bearer.auth.issuer.endpoint.url"
 _FINAL_TOKEN_STATUSES = {*range(300, 416), 501, 505} - {408}
 _TOKEN_ERROR_FIELDS = ("error", "error_description", "errorCode", "errorSummary")  # RFC 6749's and Okta's
-_EXTENSIONS, _BASIC_CONSTRAINTS = 0xA3, bytes.fromhex("0603551d13")  # a tag and an OID of RFC 5280
 _MALFORMED = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
 
 
@@ -61,28 +60,6 @@ def _split_user(url: str, key: str) -> tuple[str, str]:
     raise ConfigError(f"{key} must have the form http://host:port or https://host:port")
 
 
-def _elements(der: bytes) -> list[tuple[int, bytes]]:
-    """Splits DER, which OpenSSL has already checked, into tags and contents."""
-    found = []
-    while der:
-        start = 2 + max(der[1] - 0x80, 0)
-        end = start + (int.from_bytes(der[2:start], "big") if start > 2 else der[1])
-        found.append((der[0], der[start:end]))
-        der = der[end:]
-    return found
-
-
-def _is_false_authority(der: bytes) -> bool:
-    """OpenSSL takes a trusted certificate for a CA by its key usage. Java needs basicConstraints or version 1."""
-    (_, certificate), *_ = _elements(der)
-    (_, signed), *_ = _elements(certificate)
-    fields = dict(_elements(signed))
-    if _EXTENSIONS not in fields:
-        return False
-    (_, extensions), *_ = _elements(fields[_EXTENSIONS])
-    return not any(extension.startswith(_BASIC_CONSTRAINTS) for _, extension in _elements(extensions))
-
-
 def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLContext:
     """Reads the files each time, because certificates are renewed. During a renewal, they may be unusable."""
     store = "truststore"
@@ -94,12 +71,6 @@ def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLCon
             context.load_cert_chain(keystore, password=settings[TLS + "key.password"])
     except OSError as error:
         raise error_type(f"cannot load {TLS}{store}.* as PEM: {error}") from None
-    has_several = bool(file or text) and context.cert_store_stats()["x509"] > 1
-    if has_several and any(map(_is_false_authority, context.get_ca_certs(binary_form=True))):
-        raise error_type(
-            f"{TLS}truststore.* has a certificate that may sign others, but has no basic constraints: "
-            "remove it, or trust only it"
-        )
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # since Python 3.13; it refuses CAs that Kafka's clients accept
     context.check_hostname = bool(settings[TLS + "endpoint.identification.algorithm"])
     return context

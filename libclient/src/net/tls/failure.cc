@@ -5,7 +5,6 @@
 
 #include "base/encoding.h"
 #include "base/peer_text.h"
-#include "net/tls/authority.h"
 #include "net/tls/openssl.h"
 #include "net/tls/subject.h"
 
@@ -40,6 +39,11 @@ void freeCertificate(void*, void* certificate, CRYPTO_EX_DATA*, int, long, void*
   return reduced && name && X509_NAME_add_entry(name.get(), X509_NAME_get_entry(subject, last), -1, 0) == 1 &&
          X509_set_subject_name(reduced.get(), name.get()) == 1 &&
          X509_check_host(reduced.get(), host, 0, kFlags, nullptr) == 1;
+}
+
+/// As in Java, only basicConstraints or version 1 make a CA. OpenSSL also trusts the key usage of a chain's top.
+[[nodiscard]] bool isAuthority(X509* certificate) {
+  return (X509_get_extension_flags(certificate) & (EXFLAG_CA | EXFLAG_V1)) != 0;
 }
 
 /// Completes the checks of the issuers and the host name. Saves the first rejected certificate, which OpenSSL would

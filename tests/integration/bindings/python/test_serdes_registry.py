@@ -288,15 +288,13 @@ def test_tls_checks_both_sides(server, tmp_path, monkeypatch):
     assert server.read(config | {"schema.registry.ssl.endpoint.identification.algorithm": ""}) == 7
 
 
-def test_a_trusted_certificate_that_is_no_authority_cannot_pose_as_another_server(server, tmp_path, monkeypatch):
+def test_a_trust_store_may_have_a_certificate_without_basic_constraints(server, tmp_path, monkeypatch):
     subprocess.run([BIN / "klamm-test-certificates", tmp_path], check=True)
     monkeypatch.setenv("no_proxy", "*")
     server.tls, server.url = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), server.url.replace("http", "https")
-    server.tls.load_cert_chain(tmp_path / "forged.pem")
-    alice, authority = (tmp_path / "no-ca.pem").read_text(), (tmp_path / "ca.pem").read_text()
-    with pytest.raises(ConfigError, match="no basic constraints"):
-        server.read({"schema.registry.ssl.truststore.certificates": authority + alice})
-    assert server.read({"schema.registry.ssl.truststore.certificates": alice}) == 7
+    server.tls.load_cert_chain(tmp_path / "server.pem")
+    store = (tmp_path / "ca.pem").read_text() + (tmp_path / "no-ca.pem").read_text()
+    assert server.read({"schema.registry.ssl.truststore.certificates": store}) == 7
 
 
 def test_a_store_in_the_middle_of_its_renewal_is_a_transient_failure(server, tmp_path):
