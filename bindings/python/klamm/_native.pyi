@@ -36,9 +36,6 @@ def records_at(address: int, /) -> tuple[ConsumerRecord, ...]:
 def acknowledge(consumer: int, records: tuple[ConsumerRecord[Any, Any], ...], type: int, /) -> None:
     """Calls klamm_share_consumer_acknowledge() for each record."""
 
-def call_with_stack_size(size: int, start_thread: Callable[[], int], /) -> int:
-    """Calls start_thread() while new threads get at least `size` bytes of stack. It should be a built-in function."""
-
 def fork_count() -> int:
     """Returns a number that is one higher in a forked child than in its parent."""
 

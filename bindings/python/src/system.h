@@ -1,5 +1,5 @@
 #pragma once
-/* Forks, the clock and thread stacks, where Python's own functions are not enough. */
+/* Forks and the clock, where Python's own functions are not enough. */
 
 #include "objects.h"
 

@@ -1,7 +1,5 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
-import _thread
 import codecs
-import concurrent.futures
 import contextlib
 import datetime
 import decimal
@@ -15,9 +13,7 @@ import sys
 import uuid
 from typing import Any, NoReturn, TypeVar, Union, overload
 
-from .._native import call_with_stack_size
 from .._types import Config
-from ..errors import RegistryUnavailableError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
 from ._json_validator import Validator
 from ._models import (
@@ -35,7 +31,6 @@ from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, Schem
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
 _T = TypeVar("_T")
-_STACK_SIZE = 8 << 20  # loading the deepest schema takes half of it
 _CONVERTED_KEY = re.compile(r'"(?:-?[0-9][0-9.e+-]*|true|false|null)":')
 
 
@@ -118,24 +113,6 @@ def _validator(schema: Schema, imports: Imports) -> Validator:
         return Validator(schema.text, {name: text for name, text, _ in imports})
 
 
-def _load_on_large_stack(schema: Schema, imports: Imports) -> Validator:
-    """Loads a validator on a new thread, so that no schema from the registry can overflow a small stack."""
-    validator: concurrent.futures.Future[Validator] = concurrent.futures.Future()
-
-    def load() -> None:
-        try:
-            validator.set_result(_validator(schema, imports))
-        except BaseException as error:
-            validator.set_exception(error)
-
-    start_thread = functools.partial(_thread.start_new_thread, load, ())  # Thread.start() would release the GIL
-    try:
-        call_with_stack_size(_STACK_SIZE, start_thread)
-    except RuntimeError as error:
-        raise RegistryUnavailableError(f"cannot load the schema: {error}") from None
-    return validator.result()
-
-
 class JsonSerializer(SchemaSerializer):
     """Writes dicts, dataclasses and pydantic models as JSON, like Java's KafkaJsonSchemaSerializer.
 
@@ -159,7 +136,7 @@ class JsonSerializer(SchemaSerializer):
     def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
         if not self._settings["json.fail.invalid.schema"]:
             return b"", lambda value: _encode(value).encode()
-        validator = _load_on_large_stack(chosen.schema, call.imports(chosen.schema, chosen.subject))
+        validator = _validator(chosen.schema, call.imports(chosen.schema, chosen.subject))
 
         def write(value: Any) -> bytes:
             text = _encode(value)

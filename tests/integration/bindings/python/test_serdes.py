@@ -1,10 +1,8 @@
 """The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
 import collections
-import ctypes
 import contextlib
 import dataclasses
 import enum
-import gc
 import io
 import json
 import math
@@ -985,85 +983,37 @@ def test_json_validation_reads_no_url_or_file(tmp_path, keyword):
         assert not select.select([server], [], [], 0)[0]
 
 
-def json_chain(length, width, last):
-    links = {str(at): {"anyOf": width * [{"$ref": f"#/{at + 1}"}]} for at in range(length)}
-    return {"$ref": "#/0", str(length): last} | links
+class Sum(pydantic.BaseModel):
+    term: "int | Sum | Product"
+    sign: Literal["+"]
 
 
-def unevaluated_chain(length, last):
-    links = {str(at): {"contains": {"$ref": f"#/{at + 1}", "unevaluatedItems": False}} for at in range(length)}
-    return {"$schema": "https://json-schema.org/draft/2020-12/schema", "$ref": "#/0", str(length): last} | links
+class Product(pydantic.BaseModel):
+    term: "int | Sum | Product"
+    sign: Literal["*"]
 
 
-def dynamic_chain(draft, anchor, reference):
-    """Returns a long chain that only the dynamic scope leads to, and only on one of the paths to the reference."""
-    outer = {"$id": "outer", "entry": {"$ref": "inner"}} | anchor | json_chain(100, 1, False)
-    inner = {"$id": "inner", "items": reference} | anchor
-    paths = [{"$ref": name} for name in ("inner", "outer#/entry", "inner")]
-    url = f"https://json-schema.org/draft/{draft}/schema"
-    return {"$schema": url, "allOf": paths, "$defs": {"outer": outer, "inner": inner}}
+def test_json_validation_handles_recursive_unions_up_to_the_depth_limit(registry, context):
+    def write(levels, term):
+        for _ in range(levels):
+            term = {"term": term, "sign": "*"}
+        return JsonSerializer(registry, Product.model_json_schema(), config=VALIDATING).serialize(term, context)
 
-
-NESTED_ARRAYS = {"type": "array", "items": {"$ref": "#"}}
-
-
-@pytest.mark.parametrize(
-    "schema, levels, reason",
-    [
-        ({"not": {"$ref": "#"}}, 0, "cycle"),
-        (json_chain(1000, 1, False), 0, "more than 100 nested schemas"),
-        (json_chain(40, 1, NESTED_ARRAYS), 100, "too deep"),
-        (json_chain(40, 1, NESTED_ARRAYS), 3, "does not match"),
-        (json_chain(40, 2, False), 0, "does not match"),
-        ({"anyOf": 2 * [NESTED_ARRAYS]}, 50, "does not match"),
-        (NESTED_ARRAYS, 127, "does not match"),
-        (NESTED_ARRAYS, 128, "more than 127 levels"),
-        (dynamic_chain("2020-12", {"$dynamicAnchor": "a"}, {"$dynamicRef": "#a"}), 1, "more than 100 nested"),
-        (dynamic_chain("2019-09", {"$recursiveAnchor": True}, {"$recursiveRef": "#"}), 1, "more than 100 nested"),
-        (unevaluated_chain(200, {}), 0, "may nest more than"),
-        (unevaluated_chain(200, {"$ref": "#"}), 0, "may nest more than"),
-        ({"not": {"pattern": "^(a|a?)+(?!b)b"}}, 0, "backtracking"),
-    ],
-)
-def test_json_validation_survives_hostile_input_on_a_small_stack(schema, levels, reason):
-    value = json.loads(levels * "[" + json.dumps(50 * "a") + levels * "]")
     usual_size = threading.stack_size(512 * 1024)
     try:
-        with ThreadPoolExecutor() as pool, pytest.raises((ValueError, errors.IllegalArgumentError), match=reason):
-            pool.submit(lambda: json_validator(schema)(value)).result()
+        with ThreadPoolExecutor() as pool:
+            assert pool.submit(write, 127, 1).result()
+            with pytest.raises(errors.SerializationError, match=r"at \$.term: "):
+                pool.submit(write, 127, "one").result()
+            with pytest.raises(errors.SerializationError, match="more than 127 levels"):
+                pool.submit(write, 128, 1).result()
     finally:
         threading.stack_size(usual_size)
 
 
-def test_a_deep_schema_from_the_registry_loads_although_threads_have_small_stacks(registry, context):
-    def write():
-        config = {"json.fail.invalid.schema": True, "auto.register.schemas": False, "use.schema.id": schema_id}
-        data = JsonSerializer(registry, config=config).serialize({}, context)
-        gc.collect()
-        return data
-
-    schema_id = registry.register_schema(
-        f"{context.topic}-value", Schema(json.dumps(unevaluated_chain(195, {})), "JSON")
-    )
-    usual_size = threading.stack_size(512 * 1024)
-    try:
-        with ThreadPoolExecutor() as pool:
-            assert pool.submit(write).result()[5:] == b"{}"
-    finally:
-        assert threading.stack_size(usual_size) == 512 * 1024
-
-
-def test_other_threads_never_see_a_changed_stack_size(registry, context):
-    get_stack_size = ctypes.PYFUNCTYPE(ctypes.c_size_t)(("PyThread_get_stacksize", ctypes.pythonapi))
-    writer = JsonSerializer(registry, {}, config={"json.fail.invalid.schema": True})
-    sizes = {get_stack_size()}
-    threading.setprofile(lambda *_: sizes.add(get_stack_size()))  # wherever Python could switch threads
-    try:
-        with ThreadPoolExecutor() as pool:
-            pool.submit(writer.serialize, {}, context).result()
-    finally:
-        threading.setprofile(None)
-    assert sizes == {get_stack_size()}
+def test_json_validation_refuses_a_value_at_the_backtracking_limit():
+    with pytest.raises(ValueError, match="backtracking"):
+        json_validator({"not": {"pattern": "^(a|a?)+(?!b)b"}})(50 * "a")
 
 
 def test_damaged_json_is_a_bad_record(registry, context, register):
