@@ -36,8 +36,9 @@ struct Import {
                                          JsonStyle style);
 
 /// Appends the binary form of a JSON value. Fields with defaults may be missing, and a decimal may be a number. A
-/// union's value may omit the wrapper if only one branch can be meant. Fails with SerializationFailed, also for input
-/// that could mean two things, and then leaves `out` unchanged.
+/// union's value may omit the wrapper if only one branch can be meant. A number then prefers an integer type to a
+/// double, and a double to a float. Fails with SerializationFailed, also for input that could mean two things, and then
+/// leaves `out` unchanged.
 [[nodiscard]] Status fromJson(const AvroSchema& schema, std::string_view json, JsonStyle style, Bytes& out);
 
 }  // namespace klamm::avro

@@ -26,13 +26,6 @@ bool Traversal::missing(const Field& field) {
   return inField(field.name);
 }
 
-bool Traversal::checkUnrounded(const Node& node, std::int64_t value) {
-  const double stored = node.type == AvroType::Float ? static_cast<float>(value) : static_cast<double>(value);
-  const bool isExact = stored < 0x1p63 && static_cast<std::int64_t>(stored) == value;
-  if (isExact) return true;
-  return refuse("a {} cannot hold {}", node.label(), value);
-}
-
 bool Traversal::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
 bool Traversal::inItem(std::size_t index) { return inPart(fmt::format("[{}]", index)); }
 bool Traversal::inEntry(std::string_view key) { return inPart(fmt::format("[{}]", excerpt(key))); }

@@ -88,8 +88,6 @@ class Traversal {
   [[gnu::cold, gnu::noinline]] bool expected(const Node& node, std::string_view found);
   [[gnu::cold, gnu::noinline]] bool unknown(const Node& node, std::string_view key);
   [[gnu::cold, gnu::noinline]] bool missing(const Field& field);
-  /// Refuses an integer that the node, a float or a double, would round.
-  bool checkUnrounded(const Node& node, std::int64_t value);
   [[gnu::cold, gnu::noinline]] bool inField(std::string_view name);
   [[gnu::cold, gnu::noinline]] bool inItem(std::size_t index);
   [[gnu::cold, gnu::noinline]] bool inEntry(std::string_view key);
@@ -258,7 +256,6 @@ class BinaryOutput : public Traversal {
     if (node.type == AvroType::Long || (node.type == AvroType::Int && std::in_range<std::int32_t>(value)))
       return writeLong(value);
     if (node.type == AvroType::Int) return refuse("{} is out of range for an int", value);
-    if (!checkUnrounded(node, value)) return false;
     return node.type == AvroType::Float ? writeRaw(static_cast<float>(value)) : writeRaw(static_cast<double>(value));
   }
   /// Writes a float or a double.

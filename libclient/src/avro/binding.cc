@@ -47,6 +47,18 @@ std::size_t positionOf(const Node& node, std::string_view member) {
   return index == kNone && member.ends_with('_') ? node.findOrAlias(member.substr(0, member.size() - 1)) : index;
 }
 
+/// Returns how many ticks of a chrono type make one unit of the node. Returns 0 if the chrono type is coarser or has
+/// another meaning.
+std::int32_t ticksPerUnit(const Node& node, const Shape& chrono) {
+  if (chrono.name == node.logicalType) return 1;
+  const std::string_view meaning = chrono.name.substr(0, chrono.name.rfind('-') + 1);
+  if (meaning.empty() || !node.logicalType.starts_with(meaning)) return 0;
+  const std::string_view unit = std::string_view(node.logicalType).substr(meaning.size());
+  if (chrono.name.ends_with("nanos") && unit == "millis") return 1'000'000;
+  if (chrono.name.ends_with("nanos") && unit == "micros") return 1000;
+  return chrono.name.ends_with("micros") && unit == "millis" ? 1000 : 0;
+}
+
 FastPath fastPathOf(const Binding& binding) {
   using Kind = Shape::Kind;
   const auto pathIf = [&](Kind kind, FastPath fastPath, bool holds = true) {
@@ -65,7 +77,7 @@ FastPath fastPathOf(const Binding& binding) {
     case AvroType::Int:
       return pathIf(Kind::Integer, FastPath::Int, shape.isSigned && shape.size == 4);
     case AvroType::Long:
-      return pathIf(Kind::Integer, FastPath::Long, shape.isSigned && shape.size == 8);
+      return pathIf(Kind::Integer, FastPath::Long, shape.isSigned && shape.size == 8 && binding.ticksPerUnit == 1);
     case AvroType::Float:
       return pathIf(Kind::Float, FastPath::Float);
     case AvroType::Double:
@@ -131,8 +143,13 @@ class Binder : public Traversal {
       case Kind::Bool:
         return is(AvroType::Boolean);
       case Kind::Integer: {
-        if (!shape.name.empty())
-          return shape.name == node.logicalType ? is(AvroType::Int, 10) + is(AvroType::Long, 10) : 0;
+        if (!shape.name.empty()) {
+          const std::int32_t ticks = ticksPerUnit(node, shape);
+          if (ticks == 0) return 0;
+          // In a variant, a plain integer is closer than a time of another unit.
+          const int score = ticks == 1 ? 10 : 4;
+          return is(AvroType::Int, score) + is(AvroType::Long, score);
+        }
         const int promoted = reads ? 0 : is(AvroType::Double, 3) + is(AvroType::Float, 2);
         if (shape.size == 8 || (shape.size == 4 && !shape.isSigned))
           return is(AvroType::Long) + is(AvroType::Int, 5) + promoted;
@@ -204,6 +221,7 @@ class Binder : public Traversal {
     if (binding.isUnion && direction_ == Direction::Read) return allBranches(binding, byName);
     if (binding.isUnion || shape.kind == Kind::Choice) return closest(binding, byName);
     if (fit(node, shape, byName) == 0) return mismatch(binding, byName);
+    if (shape.kind == Kind::Integer && !shape.name.empty()) binding.ticksPerUnit = ticksPerUnit(node, shape);
     if (shape.kind == Kind::Struct || shape.kind == Kind::Enum) return enter() && members(binding) && leave();
     if (shape.members.empty()) return true;
     const Binding* item = bind(*node.children[0], shape.members[0].describe);

@@ -50,6 +50,7 @@ struct Binding {
   const Shape* shape = nullptr;
   std::vector<Link> links = {};
   FastPath fastPath = FastPath::None;
+  std::int32_t ticksPerUnit = 1;  ///< more for a chrono type that is finer than the schema's unit
 };
 
 enum class Direction : std::uint8_t { Read, Write };

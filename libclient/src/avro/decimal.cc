@@ -83,17 +83,6 @@ Result<std::string> unscaledText(std::string_view number, int precision, int sca
   return fmt::format("{}{}", number[0] == '-' ? "-" : "", digits);
 }
 
-bool changesAsReal(std::string_view number, double value, bool isFloat) {
-  const double stored = isFloat ? static_cast<float>(value) : value;
-  const std::size_t exponent = number.find_first_of("eE");
-  if (stored == 0) return number.find_first_of("123456789") < exponent;
-  if (exponent != kNone || std::abs(stored) < 0x1p24 || std::isinf(stored)) return false;
-  const auto wholeOf = [](std::string_view text) { return unscaledText(text, kMaxDecimalDigits, 0).value_or(""); };
-  const std::string whole = wholeOf(number);
-  return !whole.empty() && whole != fmt::format("{:.0f}", stored) && whole != wholeOf(fmt::format("{}", stored)) &&
-         !(isFloat && whole == wholeOf(fmt::format("{}", static_cast<float>(value))));
-}
-
 Result<Bytes> decimalBytes(std::string_view integer, std::size_t size) {
   const bool isNegative = integer.starts_with('-');
   Bytes bytes(integer.size() / 2 + 1);  // the lowest comes first

@@ -17,10 +17,6 @@ namespace klamm::avro {
 [[nodiscard]] bool isNumberText(std::string_view text);
 /// Converts a number's text to that of its unscaled integer, of up to 1000 digits. Never rounds.
 [[nodiscard]] Result<std::string> unscaledText(std::string_view number, int precision, int scale);
-/// Returns true if storing a number as a float or a double would change it in a way that the user does not expect: if
-/// it would become 0, or if a whole number without an exponent would become another. `value` is the nearest double. The
-/// stored value's shortest digits, padded with zeros, do not count as another number.
-[[nodiscard]] bool changesAsReal(std::string_view number, double value, bool isFloat);
 /// Encodes the text of an integer in `size` bytes, or in the fewest if that is 0. Takes quadratic time.
 [[nodiscard]] Result<Bytes> decimalBytes(std::string_view integer, std::size_t size);
 /// Prints a decimal with all digits of its scale. Returns nullopt unless that text gives the same bytes again.

@@ -61,7 +61,7 @@ class Decoder : public BinaryInput {
       case Kind::Bool:
         return readBool(*static_cast<bool*>(to));
       case Kind::Integer:
-        return integer(*step, *binding->shape, to);
+        return integer(*step, *binding, to);
       case Kind::Float:
         return real(*step, *static_cast<float*>(to));
       case Kind::Double:
@@ -108,9 +108,13 @@ class Decoder : public BinaryInput {
     return link.step->isDirect ? &link : incompatible(*link.step);
   }
 
-  bool integer(const ResolutionStep& step, const Shape& shape, void* to) {
+  bool integer(const ResolutionStep& step, const Binding& binding, void* to) {
+    const Shape& shape = *binding.shape;
+    std::int64_t stored = 0;
+    if (!readInteger(step.from, stored)) return false;
     std::int64_t value = 0;
-    if (!readInteger(step.from, value)) return false;
+    if (__builtin_mul_overflow(stored, std::int64_t{binding.ticksPerUnit}, &value))
+      return refuse("{} is out of range for the C++ type", stored);
     storeInteger(shape, value, to);
     if (shape.isSigned && shape.size == 8) return true;
     const std::int64_t rest = value >> (shape.size * 8 - (shape.isSigned || shape.size == 8 ? 1 : 0));
@@ -129,7 +133,6 @@ class Decoder : public BinaryInput {
     }
     std::int64_t whole = 0;
     if (!readInteger(step.from, whole)) return false;
-    if (step.resolution == Resolution::Exact && !checkUnrounded(*step.reader, whole)) return false;
     to = step.to == AvroType::Float ? static_cast<float>(whole) : static_cast<T>(whole);
     return true;
   }

@@ -179,7 +179,7 @@ class Encoder : public BinaryOutput {
       case Kind::Float:
         return writeReal(node, *static_cast<const float*>(from));
       case Kind::Double:
-        return real(node, *static_cast<const double*>(from));
+        return writeReal(node, *static_cast<const double*>(from));
       case Kind::String:
         return writeText(node, *static_cast<const std::string*>(from));
       case Kind::Bytes:
@@ -210,13 +210,9 @@ class Encoder : public BinaryOutput {
   bool integer(const Binding& binding, std::int64_t value) {
     if (!binding.shape->isSigned && value < 0)
       return refuse("{} is out of range for a long", static_cast<std::uint64_t>(value));
+    if (const std::int64_t ticks = binding.ticksPerUnit; ticks > 1)
+      value = value / ticks - (value % ticks < 0 ? 1 : 0);  // towards the past, as in Java
     return writeInteger(*binding.node, value);
-  }
-
-  bool real(const Node& node, double value) {
-    if (node.type == AvroType::Float && value != 0 && static_cast<float>(value) == 0)
-      return refuse("{} is out of range for a float", value);
-    return writeReal(node, value);
   }
 
   bool enumerator(const Binding& binding, std::int64_t value) {
@@ -290,7 +286,7 @@ class Encoder : public BinaryOutput {
         return writeInteger(node, Access::integer(value));
       case AvroType::Float:
       case AvroType::Double:
-        return real(node, Access::real(value));
+        return writeReal(node, Access::real(value));
       case AvroType::Record:
         return record(node, value);
       case AvroType::Array:

@@ -42,6 +42,12 @@ JsonTree::Type jsonTypeOf(AvroType type) {
   }
 }
 
+/// Returns true if a number that fits both branches belongs in the first.
+bool isMorePrecise(const Node& first, const Node& second) {
+  if (jsonTypeOf(first.type) != JsonTree::Type::Number || !first.logicalType.empty()) return false;
+  return second.type == AvroType::Float || (second.type == AvroType::Double && first.type != AvroType::Float);
+}
+
 /// Returns the content of {"$raw": ...}, or nullptr.
 const JsonTree* rawContent(const JsonTree& json) { return json.items.size() == 1 ? json.find(kRawTag) : nullptr; }
 
@@ -120,8 +126,6 @@ class JsonEncoder : public BinaryOutput {
   bool real(const Node& node, const JsonTree& json) {
     constexpr double kInfinity = std::numeric_limits<double>::infinity();
     if (isDefault_ && json.type == Json::Number && json.text == "-0") return writeReal(node, 0);  // as in Java
-    if (!isDefault_ && json.type == Json::Number && changesAsReal(json.text, json.number, node.type == AvroType::Float))
-      return refuse("a {} cannot hold {:.40}", node.label(), json.text);
     if (json.type == Json::Number) return writeReal(node, json.number);
     if (json.text == "NaN") return writeReal(node, std::numeric_limits<double>::quiet_NaN());
     if (json.text == "Infinity" || json.text == "-Infinity")
@@ -283,7 +287,7 @@ class JsonEncoder : public BinaryOutput {
     return writeCount(node.find(type.label())) && write(type, value);
   }
 
-  /// A default takes the first branch that fits. Input must fit only one.
+  /// A default takes the first branch that fits. Input must fit only one, except that a number takes the most precise.
   bool matchingBranch(const Node& node, const JsonTree& json) {
     if (!spend(node.children.size())) return false;
     const std::size_t position = mark();
@@ -297,10 +301,11 @@ class JsonEncoder : public BinaryOutput {
       if (!hasJsonType && (isDefault_ || !isScalar)) continue;
       if (writeCount(i) && write(type, json)) {
         if (isDefault_ || !isScalar) return true;
-        if (match != kNone)
+        if (match == kNone || isMorePrecise(type, *node.children[match]))
+          match = i;
+        else if (!isMorePrecise(*node.children[match], type))
           return refuse(R"(the value fits both {0} and {1}; name the branch, as in {{"{0}": value}})",
                         node.children[match]->label(), type.label());
-        match = i;
       } else if (budget_ == 0) {
         return false;
       } else if (hasJsonType && (!closest || problem_.path.size() > closest->path.size())) {

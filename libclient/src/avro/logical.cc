@@ -57,9 +57,7 @@ std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view 
   if (type.kind != LogicalKind::Date) {
     if (type.kind != LogicalKind::Time) parser.expect("Tt ");
     std::int64_t seconds = value * kSecondsPerDay + parser.secondOfDay();
-    const std::string_view digits = parser.fraction();
-    if (digits.find_first_not_of('0', static_cast<std::size_t>(type.fractionDigits)) != kNone) return std::nullopt;
-    std::int64_t fraction = fractionUnits(digits, type.fractionDigits);
+    std::int64_t fraction = fractionUnits(parser.fraction(), type.fractionDigits);
     if (type.kind == LogicalKind::Timestamp) seconds -= parser.offsetSeconds(/*mayBeShort=*/false);
     if (seconds < 0) {  // the whole seconds of the earliest time would overflow
       ++seconds;

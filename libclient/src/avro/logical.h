@@ -34,7 +34,7 @@ struct LogicalType {
 
 /// Prints a date, a time or a timestamp. Returns nullopt outside the day, or outside the years 1 to 9999.
 [[nodiscard]] std::optional<std::string> timeText(const LogicalType& type, std::int64_t value);
-/// Returns nullopt unless the type can hold exactly this time.
+/// Drops the digits that are finer than the type's unit. Returns nullopt if the text is invalid or out of range.
 [[nodiscard]] std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view text);
 
 /// Returns the other branch of a union of null and one type, or nullptr.

@@ -74,7 +74,6 @@ const ResolutionStep* ResolutionPlan::stepFor(const Node& writer, const Node& re
 void ResolutionPlan::resolve(ResolutionStep& step) {
   const Node& writer = *step.writer;
   const Node& reader = *step.reader;
-  step.resolution = resolution_;
   work_ += writer.positions.size() + reader.fields.size() + reader.aliases.size();
   if (step.from == AvroType::Union) {
     for (const Node* branch : writer.children) {

@@ -28,7 +28,7 @@
 
 namespace klamm::avro {
 
-/// Exact refuses a value that Standard would change: an unknown symbol, or an integer that a float or a double rounds.
+/// Exact refuses an unknown symbol, which Standard replaces with the enum's default.
 enum class Resolution : std::uint8_t { Standard, Exact };
 
 /// How to read one type of the writer as one type of the reader. Threading: immutable once planned.
@@ -44,7 +44,6 @@ struct ResolutionStep {
   AvroType from = AvroType::Null;  ///< the writer's type
   AvroType to = AvroType::Null;    ///< the reader's type
   bool fails = false;
-  Resolution resolution = Resolution::Standard;
   bool isDirect = false;  ///< neither type is a union, and the step does not fail
   /// One for each of the writer's fields, symbols or branches. Otherwise one, for the items or the reader's branch.
   std::vector<Link> links = {};

@@ -50,6 +50,12 @@ struct Trade {
 };
 KLAMM_AVRO_FIELDS(Trade, side, text, number);
 
+struct Tick {
+  std::chrono::sys_time<std::chrono::nanoseconds> at;
+  std::optional<std::chrono::microseconds> time;
+};
+KLAMM_AVRO_FIELDS(Tick, at, time);
+
 }  // namespace shop
 
 namespace klamm::avro::testing {
@@ -205,6 +211,35 @@ TEST(AvroCodec, RefusesBadValuesAndKeepsTheOutput) {
                 "Order.note: the string is not valid UTF-8");
   EXPECT_EQ(out, Bytes(5));
   EXPECT_THAT(BAD_DATA(AvroWriter<std::uint64_t>(schemaOf("'long'")).write(1ULL << 63)), HasSubstr("out of range"));
+}
+
+TEST(AvroCodec, RoundsNumbersToTheirType) {
+  const auto floats = schemaOf(arrayOf("'float'"));
+  EXPECT_EQ(AvroWriter<std::vector<double>>(floats).write({1e-50}), binary(floats, "[0]"));
+  EXPECT_EQ(AvroWriter<std::vector<int>>(floats).write({20'000'001}), binary(floats, "[2e7]"));
+  EXPECT_EQ(BAD_DATA(AvroWriter<std::vector<double>>(floats).write({1e60})),
+            "value[0]: 1e+60 is out of range for a float");
+  const AvroWriter<double> real(schemaOf("'double'"));
+  EXPECT_EQ(AvroWriter<std::int64_t>(schemaOf("'double'")).write(INT64_MAX), real.write(0x1p63));
+}
+
+TEST(AvroCodec, TruncatesAFinerTimeTowardsThePast) {
+  using std::chrono::nanoseconds;
+  const auto schema =
+      schemaOf(record("Tick", field("at", "{'type':'long','logicalType':'timestamp-millis'}") +
+                                  field("time", "['null',{'type':'int','logicalType':'time-millis'}]")));
+  const AvroWriter<shop::Tick> writer(schema);
+  const Bytes data =
+      writer.write({std::chrono::sys_time<nanoseconds>(nanoseconds(-1)), std::chrono::microseconds(1999)});
+  EXPECT_EQ(data, binary(schema, "{'at':-1,'time':1}"));
+  const AvroReader<shop::Tick> reader(schema);
+  EXPECT_EQ(reader.read(data).at.time_since_epoch(), Millis(-1));
+  EXPECT_EQ(reader.read(data).time, Millis(1));
+  EXPECT_EQ(BAD_DATA(reader.read(binary(schema, "{'at':10000000000000,'time':null}"))),
+            "Tick.at: 10000000000000 is out of range for the C++ type");
+  EXPECT_THAT(BAD_ARGUMENT(AvroWriter<std::chrono::local_time<nanoseconds>>(
+                  schemaOf("{'type':'long','logicalType':'timestamp-millis'}"))),
+              HasSubstr("does not match"));
 }
 
 TEST(AvroCodec, RefusesDamagedData) {

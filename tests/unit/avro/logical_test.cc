@@ -78,14 +78,30 @@ TEST(AvroReadableJson, TakesOtherExactSpellings) {
                                   {kInstant, "'1970-01-01 01:00:00.5000+01:30'", "{'$raw':-1799500}"},
                                   {kInstant, "'1970-01-01T00:00:00-00:01'", "{'$raw':60000}"},
                                   {orNull("'string'"), "{'string':'a'}", "'a'"},
-                                  {"'float'", "123456790", "123456792"},
                                   {"'double'", "-0", "-0.0"}};
   for (const auto& [type, first, second] : cases)
     EXPECT_EQ(binary(schemaOf(type), first, JsonStyle::Readable), binary(schemaOf(type), second, JsonStyle::Readable))
         << first;
 }
 
-TEST(AvroReadableJson, RefusesInputThatIsInexactOrCouldMeanTwoThings) {
+TEST(AvroReadableJson, RoundsToTheTypeAsJavaDoes) {
+  const std::string cases[][3] = {{"'float'", "1e-50", "0.0"},
+                                  {"'double'", "1e-400", "0.0"},
+                                  {"'float'", "20000001", "20000000"},
+                                  {"'double'", "9007199254740993", "9007199254740992"},
+                                  {"['float','int']", "3000000001", "{'float':3e9}"},
+                                  {"['float','int']", "20000001", "{'int':20000001}"},
+                                  {"['float','double']", "20000001", "{'double':20000001}"},
+                                  {"['long','double']", "9007199254740993", "{'long':9007199254740993}"},
+                                  {kTime, "'00:00:00.001999'", "{'$raw':1}"},
+                                  {kInstant, "'1970-01-01T00:00:00.001999999Z'", "{'$raw':1}"},
+                                  {kInstant, "'1969-12-31T23:59:59.999999Z'", "{'$raw':-1}"}};
+  for (const auto& [type, input, stored] : cases)
+    EXPECT_EQ(binary(schemaOf(type), input, JsonStyle::Readable), binary(schemaOf(type), stored, JsonStyle::Readable))
+        << input;
+}
+
+TEST(AvroReadableJson, RefusesInputThatDoesNotFitOrCouldMeanTwoThings) {
   const std::string cases[][3] = {{kAmount, "'12.345'", "does not fit"},
                                   {kAmount, "12.340000000000000001", "does not fit"},
                                   {kAmount, "'12,34'", "is not a number"},
@@ -96,7 +112,6 @@ TEST(AvroReadableJson, RefusesInputThatIsInexactOrCouldMeanTwoThings) {
                                   {kDate, "'2026-02-29'", "expected a date"},
                                   {kTime, "'24:00:00'", "expected a time-millis"},
                                   {kInstant, "'2026-01-31T12:00:00'", "expected a timestamp-millis"},
-                                  {kInstant, "'2026-01-31T12:00:00.0001Z'", "expected a timestamp-millis"},
                                   {kInstant, "'2016-12-31T23:59:60Z'", "expected a timestamp-millis"},
                                   {kNanos, "'2263-01-01T00:00:00Z'", "expected a timestamp-nanos"},
                                   {kLocal, "'2026-01-31T12:00:00Z'", "expected a local-timestamp-micros"},
@@ -106,9 +121,9 @@ TEST(AvroReadableJson, RefusesInputThatIsInexactOrCouldMeanTwoThings) {
                                   {kOwnName, "{'R':{}}", "wrapper or a key"},
                                   {mapOf("'int'"), "{'a':1,'a':2}", "appears twice"},
                                   {record("R", field("a", "'int'")), "{'a':1,'a':2}", "appears twice"},
-                                  {"['float','int']", "3000000001", "a float cannot hold"},
-                                  {"'double'", "9007199254740993", "a double cannot hold"},
-                                  {"'float'", "1e-60", "a float cannot hold"},
+                                  {"['int','long']", "1", "fits both"},
+                                  {"['double'," + kAmount + "]", "1.5", "fits both"},
+                                  {"'float'", "1e60", "out of range for a float"},
                                   {"'float'", "{'$raw':'abc'}", "expected 4 bytes"}};
   for (const auto& each : cases)
     EXPECT_THAT(BAD_DATA(binary(schemaOf(each[0]), each[1], JsonStyle::Readable)), HasSubstr(each[2])) << each[1];

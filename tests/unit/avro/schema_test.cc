@@ -108,11 +108,12 @@ TEST(AvroJson, TakesUnambiguousUnionValuesAndFillsDefaults) {
   const std::string cases[][2] = {{"0.1", "{'double':0.1}"},
                                   {"'a'", "{'string':'a'}"},
                                   {"{'double':'NaN'}", "{'double':'NaN'}"},
+                                  {"1", "{'int':1}"},
                                   {"{'int':1}", "{'int':1}"},
                                   {"{'R':{'int':true}}", "{'R':{'int':true,'b':{'int':7}}}"},
                                   {"{'map':{'z':1,'a':2}}", "{'map':{'z':1,'a':2}}"}};
   for (const auto& each : cases) EXPECT_EQ(shown(schema, binary(schema, each[0])), json(each[1]));
-  for (const char* text : {"1", "'NaN'"}) EXPECT_THAT(BAD_DATA(binary(schema, text)), HasSubstr("fits both"));
+  EXPECT_THAT(BAD_DATA(binary(schema, "'NaN'")), HasSubstr("fits both"));
   EXPECT_THAT(BAD_DATA(binary(schema, "{'z':1}")), HasSubstr("needs its branch's name"));
 }
 

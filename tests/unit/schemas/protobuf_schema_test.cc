@@ -283,24 +283,32 @@ TEST(ProtobufFormat, ConvertsValuesBothWays) {
             R"({"y":"z","next":{"e":["B","B"]},"@bytes":"eAE="})");
 }
 
-TEST(ProtobufFormat, KeepsEachValueExactlyOrRefusesIt) {
+TEST(ProtobufFormat, RestoresEachValueAndRefusesWhatDoesNotFit) {
   KLAMM_NEEDS_PROTOBUF;
   const auto schema = proto(kValuesProto);
   for (const std::string payload : {"\x4a\1\xff", "\x1d\1\1\xff\xff", "\x1d\xfd\x43\xae\x15", "\x08\1\x78\1"})
     EXPECT_EQ(encoded(schema, decoded(schema, payload)), payload) << decoded(schema, payload);
   EXPECT_EQ(decoded(schema, encoded(schema, R"({"s":9007199254740993.0})")), R"({"s":"9007199254740993"})");
   for (const auto& [json, error] : Table{{R"({"s":4503599627370497.5})", "expected sint64"},
-                                         {R"({"v":9007199254740993})", "a double can hold"},
-                                         {R"({"v":1e-400})", "a double can hold"},
-                                         {R"({"f":"16777217"})", "a float can hold"},
                                          {R"({"myInt":2,"@bytes":"CAE="})", "field 1 would replace"},
                                          {R"({"y":"z","@bytes":"QAE="})", "field 8 would replace"},
                                          {R"({"@bytes":"CA=="})", "Protobuf fields"},
-                                         {R"({"v":0.12345678901234567891})", "a double can hold"},
                                          {R"({"t":"1970-01-01T00:00:00.0000000001Z"})", "at most 9 digits"},
                                          {R"({"m":{"1":{},"1.0":{}}})", "the key appears twice"}})
     EXPECT_THAT(encoded(schema, json), HasSubstr(error));
   EXPECT_THAT(decoded(schema, "\x5a\x09\x11" + times(8, "\xff")), HasSubstr("no form in JSON"));
+}
+
+TEST(ProtobufFormat, RoundsANumberToAFloatOrADouble) {
+  KLAMM_NEEDS_PROTOBUF;
+  const auto schema = proto(kValuesProto);
+  for (const auto& [json, stored] : Table{{R"({"v":9007199254740993})", R"({"v":9007199254740992})"},
+                                          {R"({"v":1e-400})", R"({"v":0})"},
+                                          {R"({"v":0.12345678901234567891})", R"({"v":0.12345678901234568})"},
+                                          {R"({"f":1e-50})", R"({"f":0})"},
+                                          {R"({"f":"16777217"})", R"({"f":16777216})"}})
+    EXPECT_EQ(encoded(schema, json), encoded(schema, stored));
+  EXPECT_THAT(encoded(schema, R"({"f":1e60})"), HasSubstr("expected float"));
 }
 
 TEST(ProtobufFormat, KeepsThePathsOfAFieldMask) {

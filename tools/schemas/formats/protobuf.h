@@ -59,7 +59,7 @@ void orderAsJava(pb::FileDescriptorProto& file);
                                                      const pb::FileDescriptor& writer);
 
 /// These two implement https://protobuf.dev/programming-guides/json/. libprotobuf 3.21's converter drops groups, and
-/// limits neither its output nor the nesting of Any. From JSON, it also rounds numbers and drops the nulls of a list.
+/// limits neither its output nor the nesting of Any. From JSON, it also drops the nulls of a list.
 [[nodiscard]] Result<std::string> protoToJson(const pb::Descriptor& type, std::string_view payload,
                                               std::size_t maxBytes);
 [[nodiscard]] Result<std::string> protoFromJson(const pb::Descriptor& type, std::string_view json);

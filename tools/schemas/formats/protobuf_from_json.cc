@@ -37,17 +37,13 @@ void putField(std::string& out, std::uint64_t number, WireType type, std::string
 
 /// Numbers may be in quotes.
 double realOf(const Field& field, const JsonTree& json) {
-  if (json.type == JsonType::Number) {
-    if (avro::changesAsReal(json.text, json.number, field.type() == Field::TYPE_FLOAT))
-      refuse(fmt::format("a number that a {} can hold", typeOf(field)), json);
-    return json.number;
-  }
+  if (json.type == JsonType::Number) return json.number;
   if (json.text == "NaN") return std::numeric_limits<double>::quiet_NaN();
   if (json.text == "Infinity") return std::numeric_limits<double>::infinity();
   if (json.text == "-Infinity") return -std::numeric_limits<double>::infinity();
   const auto inner = JsonTree::parse(json.text, 1);
   if (!inner || inner->type != JsonType::Number) refuse(typeOf(field), json);
-  return realOf(field, *inner);
+  return inner->number;
 }
 
 template <class Integer>
@@ -116,18 +112,6 @@ std::string rawBytes(const Field& field, const JsonTree& json) {
   refuse(typeOf(field), json);
 }
 
-/// A Value holds every number as a double, which a writer of JSON may not expect.
-void requireDouble(const JsonTree& json) {
-  const std::string_view mantissa = std::string_view(json.text).substr(0, json.text.find_first_of("eE"));
-  std::string digits(mantissa);
-  std::erase(digits, '.');
-  digits.erase(0, digits.find_first_not_of("-0"));
-  digits.erase(digits.find_last_not_of('0') + 1);
-  const bool isInteger = json.text.find_first_of(".eE") == std::string::npos;  // realOf() checks those
-  if (!isInteger && std::ssize(digits) > std::numeric_limits<double>::max_digits10)
-    refuse("a number that a double can hold", json);
-}
-
 std::string scalarBytes(const Field& field, const JsonTree& json) {
   const WireType type = wireTypeOf(field);
   if (json.type == JsonType::Object) return rawBytes(field, json);
@@ -192,7 +176,6 @@ class ProtoEncoder {
         out = member(*type.field(0), json);
         break;
       case JsonForm::Value:
-        if (json.type == JsonType::Number) requireDouble(json);
         out = member(*type.FindFieldByName(valueFieldFor(json.type)), json);
         break;
       case JsonForm::Any:

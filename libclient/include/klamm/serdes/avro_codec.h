@@ -21,11 +21,14 @@
 //     union with null          std::optional; for recursive types, std::unique_ptr or std::shared_ptr
 //     any union                std::variant; several structs or enums in it must be named as in the schema
 //     date                     std::chrono::sys_days
-//     time-*                   std::chrono::milliseconds or microseconds
-//     timestamp-*              std::chrono::sys_time with the same unit; local_time for local-timestamp-*
+//     time-*                   std::chrono::milliseconds or microseconds, with the same or a finer unit
+//     timestamp-*              std::chrono::sys_time with the same or a finer unit; local_time for local-timestamp-*
 //     decimal                  Bytes, never a string; see toAvroDecimal()
 //     any logical type         the underlying type
 //     anything                 AvroValue
+//
+// As in Java, a writer rounds a number to the nearest float or double, and truncates a finer time towards the past.
+// An overflow is an error.
 //
 // As in Java, a reader ignores the writer's logical types, and checks a record's name only in a union. So never change
 // a timestamp's unit or a decimal's scale; add a new field instead.

@@ -57,8 +57,9 @@ struct AvroAccess;
 ///     order["cents"] = order["cents"].asLong() + 50;
 ///     std::cout << order;  // {"item":"tea","cents":500,"note":null}
 ///
-/// A writer converts numbers that fit the schema's type, strings to enum symbols, and bytes to fixed. In a union it
-/// picks the closest branch. Pass a type name to choose between similar records, enums or fixed types.
+/// A writer converts numbers to the schema's type, strings to enum symbols, and bytes to fixed. It rounds only to a
+/// float or a double. In a union it picks the closest branch. Pass a type name to choose between similar records, enums
+/// or fixed types.
 ///
 /// Accessors throw IllegalArgumentException for the wrong type, an unknown key or an index past the end. Lookups by key
 /// take linear time. Nothing blocks. Threading: value type.
