@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -274,7 +275,7 @@ class Encoder : public BinaryOutput {
   bool write(const Node& node, const AvroValue& value) {
     if (node.type != value.type()) {
       if (node.type == AvroType::Union) return branch(node, value);
-      if (!isWritableAs(value.type(), node)) return mismatch(node, value);
+      if (!isWritableAs(value.type(), node)) return wholeNumber(node, value);
     }
     switch (value.type()) {
       case AvroType::Null:
@@ -295,6 +296,15 @@ class Encoder : public BinaryOutput {
       default:
         return writeText(node, Access::text(value));
     }
+  }
+
+  /// Writes a number such as 2.0 as an int or a long, as Java does outside a union. Refuses any other value.
+  [[gnu::cold, gnu::noinline]] bool wholeNumber(const Node& node, const AvroValue& value) {
+    const bool isReal = value.type() == AvroType::Float || value.type() == AvroType::Double;
+    if (!isReal || (node.type != AvroType::Int && node.type != AvroType::Long)) return mismatch(node, value);
+    const double number = Access::real(value);
+    const bool fitsLong = number == std::floor(number) && number >= -0x1p63 && number < 0x1p63;
+    return fitsLong ? writeInteger(node, static_cast<std::int64_t>(number)) : mismatch(node, value);
   }
 
   [[gnu::cold, gnu::noinline]] bool mismatch(const Node& node, const AvroValue& value) {
@@ -359,13 +369,20 @@ class Encoder : public BinaryOutput {
     }
     for (std::size_t i = 0; i < values.size(); ++i) {
       const Field& field = node.fields[i];
-      if (values[i] == nullptr && field.defaultJson == nullptr) return missing(field);
-      if (values[i] == nullptr)
-        writeFixed(asText(field.defaultBytes));
-      else if (!write(*field.type, *values[i]))
+      if (values[i] == nullptr) {
+        if (!absent(field)) return false;
+      } else if (!write(*field.type, *values[i])) {
         return inField(field.name);
+      }
     }
     return true;
+  }
+
+  /// As in Java, a field without a default is null if its type allows that.
+  bool absent(const Field& field) {
+    if (field.defaultJson != nullptr) return writeFixed(asText(field.defaultBytes));
+    const std::size_t null = field.type->type == AvroType::Union ? field.type->find("null") : kNone;
+    return null != kNone ? writeCount(null) : missing(field);
   }
 };
 

@@ -88,7 +88,7 @@ class KLAMM_EXPORT AvroValue {
   AvroValue& operator=(AvroValue other) noexcept;
   ~AvroValue() = default;
 
-  /// Returns a record. Fields may have any order, and those with a default may be missing.
+  /// Returns a record. Fields may have any order, and those with a default or a null branch may be missing.
   [[nodiscard]] static AvroValue record(Entries fields = {}, std::string typeName = {});
   /// Returns a map, which keeps the order of its entries.
   [[nodiscard]] static AvroValue map(Entries entries = {});
