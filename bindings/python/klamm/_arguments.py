@@ -80,16 +80,17 @@ def function(name: str, value: T, may_be_async: bool = False) -> T:
     return value
 
 
-def takes_one_argument(name: str, value: Any, argument: str) -> None:
+def takes_arguments(name: str, value: Any, *arguments: str) -> None:
     """Otherwise each call would fail, and every record would look bad."""
     try:
         signature = inspect.signature(value, follow_wrapped=False)
     except (TypeError, ValueError):  # None, or a built-in without a signature
         return
     try:
-        signature.bind(None)
+        signature.bind(*arguments)
     except TypeError:
-        raise TypeError(f"{name} must take {argument} as its only argument, but takes {signature}") from None
+        wanted = " and ".join(arguments) + (" as its only argument" if len(arguments) == 1 else "")
+        raise TypeError(f"{name} must take {wanted}, but takes {signature}") from None
 
 
 def partition(name: str, value: object) -> TopicPartition:

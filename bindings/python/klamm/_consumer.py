@@ -536,8 +536,9 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
         Returns an empty list after `timeout` seconds; None has no limit. Also runs rebalances and the automatic commit.
 
         Raises RecordDeserializationError for a bad record, once those before it have been returned. Also raises
-        RegistryUnavailableError, AuthenticationError, AuthorizationError, InvalidOffsetError, IllegalStateError without
-        a subscription or assignment, and the exceptions of listeners and commit callbacks. None of them skips a record.
+        SchemaMismatchError, RegistryUnavailableError, AuthenticationError, AuthorizationError, InvalidOffsetError,
+        IllegalStateError without a subscription or assignment, and the exceptions of listeners and commit callbacks.
+        None of them skips a record.
         """
         reader = self._backend.reader
         return reader.hand_out(run(reader.take(seconds("timeout", timeout))))

@@ -74,7 +74,7 @@ class ParallelBackend(Backend):
         names = _arguments.texts("topics", topics)
         if not callable(handler):
             raise _arguments.wrong_type("handler", "callable", handler)
-        _arguments.takes_one_argument("handler", handler, "the record")
+        _arguments.takes_arguments("handler", handler, "the record")
         if not self._only_run.acquire(blocking=False):
             raise errors.IllegalStateError("run() was already called: create a new ParallelConsumer")
         driver, handle = self.check_usable()
@@ -231,7 +231,7 @@ class ParallelConsumer(ParallelBase):
         handlers, and closes the consumer. Ctrl-C works like stop(), but does not wait for abandoned handlers.
 
         Raises RecordProcessingError if a failed record has nowhere to go, and TypeError if the handler returns an
-        awaitable, a future or a generator. RegistryAccessError and a handler's SystemExit also end the run, as do the
-        errors of Consumer.poll() and Admin.create_topics(). A second call raises IllegalStateError.
+        awaitable, a future or a generator. RegistryAccessError, SchemaMismatchError and a handler's SystemExit also end
+        the run, as do the errors of Consumer.poll() and Admin.create_topics(). A second call raises IllegalStateError.
         """
         run(self._backend.run(topics, handler))

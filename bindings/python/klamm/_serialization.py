@@ -55,7 +55,8 @@ class Deserializer(abc.ABC, Generic[T_co]):
         """Returns a key or value other than None.
 
         An exception marks the record as bad, and the consumer raises RecordDeserializationError. RegistryAccessError,
-        MemoryError and any `retriable` KafkaError do not, and pass through unchanged.
+        MemoryError and any `retriable` KafkaError do not, and pass through unchanged. Nor does SchemaMismatchError,
+        to which the consumer adds the record.
         """
 
 
@@ -69,7 +70,7 @@ def _checked(name: str, given: Any, kind: type) -> tuple[Any, bool]:
         return _arguments.function(name, getattr(given, "serialize" if kind is Serializer else "deserialize")), True
     if isinstance(given, type) and issubclass(given, kind):
         raise TypeError(f"{name} must be an instance of {given.__name__}, not the class")
-    _arguments.takes_one_argument(name, given, "the key or value")
+    _arguments.takes_arguments(name, given, "the key or value")
     return _arguments.function(name, given), False
 
 
@@ -147,10 +148,12 @@ def _raise_for(record: ConsumerRecord, is_key: bool, cause: BaseException) -> No
     is_retriable = isinstance(cause, errors.KafkaError) and cause.retriable
     if is_retriable or isinstance(cause, (errors.RegistryAccessError, MemoryError)) or not isinstance(cause, Exception):
         raise cause
-    error = errors.RecordDeserializationError(
-        f"cannot deserialize the {'key' if is_key else 'value'} at offset {record.offset} of "
-        f"{record.topic}-{record.partition}: {type(cause).__name__}: {cause}"
-    )
+    place = f"the {'key' if is_key else 'value'} at offset {record.offset} of {record.topic}-{record.partition}"
+    error: errors.SchemaMismatchError | errors.RecordDeserializationError
+    if isinstance(cause, errors.SchemaMismatchError):
+        error = errors.SchemaMismatchError(f"cannot deserialize {place}: {cause}")
+    else:
+        error = errors.RecordDeserializationError(f"cannot deserialize {place}: {type(cause).__name__}: {cause}")
     error.topic_partition, error.offset = TopicPartition(record.topic, record.partition), record.offset
     error.record, error.is_key = record, is_key
     raise error from cause

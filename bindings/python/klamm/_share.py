@@ -246,9 +246,10 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
         after the assignment or a leader has changed.
 
         Raises RecordDeserializationError for a bad record, once those before it have been returned, and releases it.
-        After RegistryUnavailableError, the next poll tries the record again. Also raises AuthenticationError,
-        AuthorizationError, the exceptions of the callback, and IllegalStateError without a subscription or for a
-        missing acknowledgement. Raises a KafkaError named UNSUPPORTED_VERSION if the cluster has no share groups.
+        After RegistryUnavailableError or SchemaMismatchError, the next poll tries the record again. Also raises
+        AuthenticationError, AuthorizationError, the exceptions of the callback, and IllegalStateError without a
+        subscription or for a missing acknowledgement. Raises a KafkaError named UNSUPPORTED_VERSION if the cluster has
+        no share groups.
         """
         reader = self._backend.reader
         return reader.hand_out(run(reader.take(seconds("timeout", timeout))))

@@ -64,7 +64,7 @@ class TransformLoop:
     async def _poll(self) -> tuple[Records, Positions]:
         try:
             return await self._consumer.reader.poll_with_offsets(_POLL_TIMEOUT)
-        except errors.RecordDeserializationError:
+        except (errors.RecordDeserializationError, errors.SchemaMismatchError):
             await self._commit_resets([])
             raise
         except errors.RegistryUnavailableError as error:

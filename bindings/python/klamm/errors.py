@@ -28,6 +28,7 @@ __all__ = [
     "RecordTooLargeError",
     "RegistryAccessError",
     "RegistryUnavailableError",
+    "SchemaMismatchError",
     "SerializationError",
     "TopicExistsError",
     "TransactionAbortableError",
@@ -218,6 +219,20 @@ class RecordDeserializationError(SerializationError):
 
     Every poll raises this until you skip the record with consumer.seek(error.topic_partition, error.offset + 1).
     A ShareConsumer releases the record instead, and continues. Java throws RecordDeserializationException.
+    """
+
+    topic_partition: TopicPartition
+    offset: int
+    record: ConsumerRecord
+    """The record, with its key and value as bytes."""
+    is_key: bool
+    """Whether the key has failed, and not the value."""
+
+
+class SchemaMismatchError(IllegalStateError, TypeError):
+    """A deserializer's classes cannot hold what the schema describes. The record may be good, so change the classes.
+
+    A consumer keeps its position, and sets the attributes. A ParallelConsumer stops. Java's client has no counterpart.
     """
 
     topic_partition: TopicPartition

@@ -8,7 +8,7 @@ from typing import Any
 
 from ._avro_schema import RANGES, Node
 from ._base import needs_extra
-from ._models import Convert, Mismatch, expected, real_class
+from ._models import DATETIME, Convert, Mismatch, expected, real_class
 
 with needs_extra("avro"):
     import fastavro
@@ -29,7 +29,6 @@ _CLASSES: dict[str, type] = {
     "string-uuid": uuid.UUID,
     "fixed-duration": datetime.timedelta,
 }
-_DATETIME = real_class(datetime.datetime)
 _NANOSECOND_TYPES = ("long-timestamp-nanos", "long-local-timestamp-nanos")  # too precise for datetime
 _NANOSECONDS = {"millis": 1_000_000, "micros": 1000, "nanos": 1}
 _NEVER = (-(1 << 63), (1 << 63) - 1)  # applications use these for "never", in any unit
@@ -60,18 +59,11 @@ def _is_logical(node: Node) -> bool:
     return bool(logical_class(node)) or _key(node) in _NANOSECOND_TYPES
 
 
-def _check_unit(nanoseconds: int, unit: str, name: str) -> None:
-    if nanoseconds % _NANOSECONDS[unit]:
-        raise Mismatch(f"the value is more precise than {name}: round it, or use a type with a finer unit")
-
-
 def _check_time(value: datetime.datetime | datetime.time, name: str) -> None:
     if name == "date":
         raise expected(name, value)
     if (value.tzinfo is None) == name.startswith("timestamp"):
         raise Mismatch(f"{name} needs a value {'without' if value.tzinfo else 'with'} a time zone")
-    nanoseconds = 1000 * value.microsecond + getattr(value, "nanosecond", 0)  # pandas has those
-    _check_unit(nanoseconds, name.rpartition("-")[2], name)
 
 
 def _write_decimal(value: decimal.Decimal, node: Node) -> bytes:
@@ -86,12 +78,11 @@ def _write_decimal(value: decimal.Decimal, node: Node) -> bytes:
 def _write_duration(value: datetime.timedelta) -> bytes:
     if value.days < 0:
         raise Mismatch("a duration cannot be negative")
-    _check_unit(1000 * value.microseconds + getattr(value, "nanoseconds", 0), "millis", "a duration")
     return _DURATION.pack(0, value.days, value.seconds * 1000 + value.microseconds // 1000)
 
 
 def from_logical(value: Any, node: Node) -> Any:
-    """Returns the underlying value for an instance of the node's logical class."""
+    """Returns the underlying value for an instance of the node's logical class. It rounds a time down, like Java."""
     name = node["logicalType"]
     if name == "decimal":
         return _write_decimal(value, node)
@@ -99,8 +90,8 @@ def from_logical(value: Any, node: Node) -> Any:
         return _write_duration(value)
     if isinstance(value, (datetime.datetime, datetime.time)):
         _check_time(value, name)
-    if isinstance(value, _DATETIME) and type(value) is not _DATETIME:  # pendulum's subclass subtracts through floats
-        value = _DATETIME.combine(value, _DATETIME.timetz(value))
+    if isinstance(value, DATETIME) and type(value) is not DATETIME:  # pendulum's subclass subtracts through floats
+        value = DATETIME.combine(value, DATETIME.timetz(value))
     return LOGICAL_WRITERS[_key(node)](value, node)
 
 
@@ -155,9 +146,7 @@ def rescaling(written: Node, wanted: Node) -> Convert | None:
             raise Mismatch(f"cannot convert {old} to {new}")
         if value in _NEVER:
             return value
-        nanoseconds = value * _NANOSECONDS[old_unit]
-        _check_unit(nanoseconds, new_unit, new)
-        converted = nanoseconds // _NANOSECONDS[new_unit]
+        converted = value * _NANOSECONDS[old_unit] // _NANOSECONDS[new_unit]
         if converted not in RANGES[wanted["type"]]:
             raise Mismatch(f"the {old} {value} is out of range for {new}")
         return converted

@@ -3,31 +3,20 @@
 fastavro's reader is not safe for a topic's data: it overflows the C stack on deep nesting, and believes any count of
 empty items. It also fails on good records if a reader's union names a type that the writer's schema defines in place.
 """
-import contextlib
 import decimal
-import enum
 import functools
 import struct
 from collections.abc import Callable
-from typing import Any, NoReturn, TypeAlias, get_args
+from typing import Any, NoReturn, TypeAlias
 
+from ..errors import SchemaMismatchError
 from ._avro_logical import logical_class, rescaling, to_logical
 from ._avro_schema import NAMED, PACKED, RANGES, REALS, RECORDS, AvroSchema, Node, label_of, short_name
-from ._avro_writer import Branch
+from ._avro_writer import Labeled
 from ._base import read_long
-from ._models import (
-    Choices,
-    Convert,
-    Loader,
-    MapEntries,
-    field_choices,
-    fits_literals,
-    has_mapping,
-    in_field,
-    is_model,
-    item_choices,
-    literals_differ,
-)
+from ._loader import Loader
+from ._models import UNDECLARED, Convert, Declared, Model, in_field
+from ._unions import Pairs, Tags, has_tags, hidden_union, members_of, no_class, tags_of, unknown_tag
 
 Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
 """Takes the data, a position, the depth and a cell with the number of values left. Returns a value and its end."""
@@ -36,7 +25,15 @@ _MAX_DEPTH = 100
 _BASE_VALUES, _VALUES_PER_BYTE = 1 << 16, 4
 _BAD_BOOLEAN = "a boolean must be 0 or 1"
 _DROPPED_TEXT = {"type": "bytes"}  # it need not be valid UTF-8
-_UNDERLYING = {"int": int, "long": int, "string": str, "bytes": bytes, "fixed": bytes}
+_CLASSES: dict[str, type] = {
+    **dict.fromkeys(RANGES, int),
+    **dict.fromkeys(REALS, float),
+    **dict.fromkeys(("bytes", "fixed"), bytes),
+    **dict.fromkeys(("map", *RECORDS), dict),
+    **dict.fromkeys(("string", "enum"), str),
+    "boolean": bool,
+    "array": list,
+}
 _PROMOTIONS: dict[tuple[str, str], Convert] = {
     **{(written, wanted): float for written in ("int", "long", "float") for wanted in REALS},
     ("int", "long"): int,
@@ -53,11 +50,11 @@ def _spend(count: int, depth: int, left: list[int]) -> None:
         raise ValueError(f"the data is nested more than {_MAX_DEPTH} levels deep")
 
 
-def _failing(reason: str) -> Step:
-    """A mismatch of the schemas matters only to the values that reach it."""
+def _failing(reason: str, kind: type[Exception] = ValueError) -> Step:
+    """A mismatch matters only to the values that reach it."""
 
     def step(*_: object) -> NoReturn:
-        raise ValueError(reason)
+        raise kind(reason)
 
     return step
 
@@ -153,37 +150,29 @@ def _blocks(item: Step, key: Step | None = None, packed: struct.Struct | None = 
     return step
 
 
-def _enum(written: Node, wanted: Node, uses_default: bool) -> Step:
-    known = {symbol: _constant(symbol) for symbol in wanted["symbols"]}
+def _fields(fields: list[tuple[str | None, Step]], count: int, drops: bool) -> Step:
+    """`count` of the fields are in the data, and the others are defaults. A dropped field has no key."""
+
+    def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
+        _spend(count, depth, left)
+        record = {}
+        try:
+            for key, read in fields:
+                record[key], at = read(data, at, depth + 1, left)
+        except (ValueError, OverflowError) as error:
+            raise in_field(key or "?", error) from None
+        if drops:
+            del record[None]
+        return record, at
+
+    return step
+
+
+def _enum(written: Node, wanted: Node, known: dict[str, Step], uses_default: bool) -> Step:
+    """`known` has a step for each of the reader's symbols."""
     default = known[wanted["default"]] if uses_default and wanted.get("default") in wanted["symbols"] else None
     steps = [known.get(s) or default or _failing(f"{wanted['name']} has no symbol {s}") for s in written["symbols"]]
     return _choice("enum", steps)
-
-
-def _to_member(node: Node, union: list[Node], choices: Choices) -> Convert | None:
-    """Chooses an enum's class, if its bare symbol could be taken for another enum or for a string."""
-    classes: list[Any] = [kind for kind in choices if isinstance(kind, enum.EnumType)]
-    rivals = [short_name(label_of(branch)) for branch in union if branch["type"] in ("enum", "string")]
-    if not classes or len(classes) == len(rivals) == 1:
-        return None
-    own = [kind for kind in classes if kind.__name__ == short_name(node["name"])]
-    own = own or [kind for kind in classes if kind.__name__ not in rivals]
-
-    @functools.cache
-    def convert(symbol: str) -> Any:
-        members = {}
-        for kind in classes:
-            with contextlib.suppress(ValueError):
-                members[kind] = kind(symbol)
-        holders = [short_name(label_of(branch)) for branch in union if symbol in branch.get("symbols", ())]
-        candidates = own or [kind for kind in classes if kind.__name__ not in holders]  # one may combine several enums
-        if len(found := members.keys() & candidates) == 1:
-            return members[found.pop()]
-        if members and str not in choices:
-            raise ValueError(f"the enum {node['name']} needs exactly one class of that name, with the value {symbol}")
-        return symbol
-
-    return convert
 
 
 def _to_underlying(written: Node, wanted: Node) -> Convert | None:
@@ -191,21 +180,25 @@ def _to_underlying(written: Node, wanted: Node) -> Convert | None:
     return rescaling(written, wanted) or promote
 
 
-def _conversion(inner: Step, written: Node, wanted: Node, choices: Choices) -> Step:
+def _class_for(wanted: Node, declared: Declared) -> type:
+    """Returns the class of a type's values: the logical one, unless the annotation has only the underlying one."""
+    logical, underlying = logical_class(wanted), _CLASSES[wanted["type"]]
+    return logical if logical and (logical in declared.types or underlying not in declared.types) else underlying
+
+
+def _conversion(inner: Step, written: Node, wanted: Node, declared: Declared) -> Step:
     kind, convert = logical_class(wanted), _to_underlying(written, wanted)
-    takes_underlying = _UNDERLYING.get(wanted["type"]) in choices
-    if not kind or (takes_underlying and kind not in choices):
+    if not kind or _class_for(wanted, declared) is not kind:
         return _converted(inner, convert)
-    is_required = kind in choices and not takes_underlying
-    keep = _UNDERLYING[wanted["type"]]
+
+    underlying = _CLASSES[wanted["type"]]
+    is_required = kind in declared.types and underlying not in declared.types
     if logical_class(written):  # the writer knows the unit and the scale
-        return _converted(inner, to_logical(written, None if is_required else convert or keep))
-    return _converted(_converted(inner, convert), to_logical(wanted, None if is_required else keep))
+        return _converted(inner, to_logical(written, None if is_required else convert or underlying))
+    return _converted(_converted(inner, convert), to_logical(wanted, None if is_required else underlying))
 
 
 def _conversion_for_encoder(inner: Step, written: Node, wanted: Node) -> Step:
-    if wanted["type"] in REALS:  # the encoder refuses an integer that it would round
-        return inner
     are_decimals = [logical_class(node) is decimal.Decimal for node in (written, wanted)]
     if all(are_decimals):  # the encoder checks the precision
         return _converted(inner, to_logical(written))
@@ -214,40 +207,17 @@ def _conversion_for_encoder(inner: Step, written: Node, wanted: Node) -> Step:
     return _converted(inner, _to_underlying(written, wanted))
 
 
-def _models_for(record: Node, union: list[Node], choices: Choices) -> list[Any] | None:
-    """Returns the classes that a record may become, or None if they are meant for other records."""
-    models = list(filter(is_model, choices))
-    if named := [kind for kind in models if kind.__name__ == short_name(record["name"])]:
-        models = named
-    elif any(kind.__name__ == short_name(label_of(other)) for kind in models for other in union):
-        return None
-    return models if literals_differ(models) else None
-
-
-def _classes_in_dict(choices: Choices) -> Choices:
-    """Returns the types for the fields of a record that becomes a dict. A scalar type says nothing about one field."""
-    hints = item_choices(choices, of_map=True)
-    return tuple(hint for hint in hints if is_model(hint) or isinstance(hint, enum.EnumType) or get_args(hint))
-
-
-def _by_literals(plain: Step, steps: dict[Any, Step], undecided: Step) -> Step:
-    """Reads a record twice: its literals choose the class, whose annotations then decide the fields' types."""
+def _by_tags(plain: Step, steps: list[tuple[Tags, Step]], declared: Declared) -> Step:
+    """Reads a record twice: its tags choose the class, whose annotations then decide the fields' types."""
 
     def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
         fields, _ = plain(data, at, depth, left.copy())
-        found = [read for kind, read in steps.items() if fits_literals(kind, fields)]
-        return (found[0] if len(found) == 1 else undecided)(data, at, depth, left)
+        for tags, read in steps:
+            if has_tags(fields, tags):
+                return read(data, at, depth, left)
+        raise unknown_tag(fields, [tags for tags, _ in steps], declared)
 
     return step
-
-
-def _has_rival(kind: Any, record: Node, union: list[Node], choices: Choices) -> bool:
-    """Says whether a record that belongs to a class could be taken for another class, or for a map."""
-    if sum(map(is_model, choices)) > 1:
-        return True
-    types = [branch["type"] for branch in union]
-    is_only_record = sum(name in RECORDS for name in types) == 1
-    return has_mapping(choices) and (kind.__name__ == short_name(record["name"]) or (is_only_record and "map" in types))
 
 
 def _sources(written: Node, wanted: Node) -> dict[str, Node]:
@@ -284,16 +254,20 @@ def _closest(written: Node, union: list[Node]) -> Node | None:
 
 
 class Decoder:
-    """`choices` decide between a union's classes, and between a logical type and its underlying type.
+    """`declared` decides between a union's classes, and between a logical type and its underlying type.
 
-    With `for_encoder`, a union's value names its branch, nothing is rounded, and no default applies.
+    With `for_encoder`, a union's value names its branch, and no default applies.
     """
 
-    def __init__(self, writer: AvroSchema, reader: AvroSchema, choices: Choices = (), for_encoder: bool = False):
+    def __init__(
+        self, writer: AvroSchema, reader: AvroSchema, declared: Declared = UNDECLARED, for_encoder: bool = False
+    ) -> None:
+        self.mismatches: list[str] = []
+        """Explains each part of the reader's schema that the classes cannot hold. Data that reaches one raises."""
         self._writer, self._reader, self._for_encoder = writer, reader, for_encoder
         self._named: dict[tuple[object, ...], Step] = {}
         self._defaults = self if reader is writer else Decoder(reader, reader)
-        self._step = self._compile(writer.root, reader.root, choices)
+        self._step = self._compile(writer.root, reader.root, declared)
 
     def decode(self, data: bytes) -> Any:
         """Ignores any bytes after the value, as Java does."""
@@ -302,50 +276,68 @@ class Decoder:
         except (IndexError, struct.error):
             raise ValueError("the data ends too early") from None
 
-    def _compile(self, written: Any, wanted: Any, choices: Choices) -> Step:
+    def _mismatch(self, reason: str) -> Step:
+        self.mismatches.append(reason)
+        return _failing(reason, SchemaMismatchError)
+
+    def _compile(self, written: Any, wanted: Any, declared: Declared) -> Step:
         """`wanted` is None for a value that the reader drops."""
         written = self._writer.node(written)
         is_union = wanted is not None and self._reader.node(wanted)["type"] == "union"
         union = [] if wanted is None else self._reader.branches(self._reader.node(wanted))
+        classes = self._classes(union, declared)
 
         def resolve(branch: Node) -> Step:
             if wanted is None:
-                return self._value(branch, None, union, choices)
+                return self._value(branch, None, [], declared)
             # Searching a large union takes quadratic time.
             target = branch if self._reader is self._writer else _closest(branch, union)
             if target is None:
                 return _failing(f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}")
-            step = self._value(branch, target, union, choices)
+            step = self._value(branch, target, classes.get(label_of(target), []), declared)
             if self._for_encoder and is_union:
-                return _converted(step, functools.partial(Branch, label_of(target)))
+                return _converted(step, functools.partial(Labeled, label_of(target)))
             return step
 
         steps = list(map(resolve, self._writer.branches(written)))
         return _choice("union", steps) if written["type"] == "union" else steps[0]
 
-    def _value(self, written: Node, wanted: Node | None, union: list[Node], choices: Choices) -> Step:
+    def _classes(self, union: list[Node], declared: Declared) -> dict[str, list[Any]]:
+        """Returns the classes for each record and enum."""
+        found: dict[str, list[Any]] = {}
+        groups = (RECORDS, declared.models, bool(declared.mappings)), (("enum",), declared.enums, True)
+        for types, classes, may_stay_plain in groups:
+            branches = [self._reader.as_branch(node) for node in union if classes and node["type"] in types]
+            pairs = Pairs(classes, branches, may_stay_plain)
+            found |= {branch.name: pairs.classes_for(branch.name) for branch in branches}
+        return found
+
+    def _value(self, written: Node, wanted: Node | None, classes: list[Any], declared: Declared) -> Step:
         kind = written["type"]
+        # A class may refuse null on purpose, so that is left to its validation.
+        if wanted and kind != "null" and not classes and not declared.takes(_class_for(wanted, declared)):
+            name = wanted["logicalType"] if logical_class(wanted) else label_of(wanted)
+            return self._mismatch(f"{declared.place} is {declared}, but the schema has {name}: change the annotation")
+
         if kind in RECORDS:
-            return self._model(written, wanted, union, choices)
+            return self._model(written, wanted, classes, declared)
         if kind == "enum":
-            uses_default = not self._for_encoder
-            step = self._once((id(written), id(wanted)), lambda: _enum(written, wanted or written, uses_default))
-            return _converted(step, _to_member(wanted, union, choices) if wanted else None)
+            return self._enum(written, wanted or written, classes, declared)
         if kind == "array":
             items = self._writer.node(written["items"])
-            item = self._compile(items, wanted and wanted["items"], item_choices(choices, of_map=False))
+            item = self._compile(items, wanted and wanted["items"], declared.items)
             is_same = not wanted or self._reader.node(wanted["items"])["type"] == items["type"]
-            return _blocks(item, packed=PACKED.get(items["type"]) if is_same else None)
+            is_packed = is_same and items["type"] in PACKED and declared.items.takes(_CLASSES[items["type"]])
+            return _blocks(item, packed=PACKED[items["type"]] if is_packed else None)
         if kind == "map":
-            item = self._compile(written["values"], wanted and wanted["values"], item_choices(choices, of_map=True))
-            step = _blocks(item, _scalar({"type": "string"} if wanted else _DROPPED_TEXT))
-            return _converted(step, MapEntries if has_mapping(choices) and any(map(is_model, choices)) else None)
+            item = self._compile(written["values"], wanted and wanted["values"], declared.values)
+            return _blocks(item, _scalar({"type": "string"} if wanted else _DROPPED_TEXT))
         if wanted is None:
             return _scalar(_DROPPED_TEXT if kind == "string" else written)
         step = _read_rest if kind == "bytes" and written is self._writer.root else _scalar(written)
         if self._for_encoder:
             return _conversion_for_encoder(step, written, wanted)
-        return _conversion(step, written, wanted, choices)
+        return _conversion(step, written, wanted, declared)
 
     def _once(self, key: tuple[object, ...], make: Callable[[], Step]) -> Step:
         if key not in self._named:
@@ -353,50 +345,71 @@ class Decoder:
             self._named[key] = make()
         return self._named[key]
 
-    def _model(self, written: Node, wanted: Node | None, union: list[Node], choices: Choices) -> Step:
-        models = _models_for(wanted, union, choices) if wanted else []
-        if models is None:
-            return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
+    def _enum(self, written: Node, wanted: Node, classes: list[Any], declared: Declared) -> Step:
+        members = members_of(classes[0], wanted["symbols"]) if len(classes) == 1 else {}
+        takes_symbol = not declared.enums or declared.context.has_validator or declared.without_enums.takes(str)
+        has_rival = len(declared.enums) > 1 or str in declared.types  # a bare symbol could become another class
 
-        def record(*kinds: Any) -> Step:
-            others = () if models else _classes_in_dict(choices)
-            key = (id(written), id(wanted), kinds, *map(id, others))
-            return self._once(key, lambda: self._record(written, wanted, kinds, others))
+        def known(symbol: str) -> Step:
+            if symbol in members:
+                return _constant(members[symbol] if has_rival else symbol)
+            if takes_symbol:
+                return _constant(symbol)
+            return self._mismatch(
+                f"{declared.place} has no value for the symbol {symbol} of {wanted['name']}: give {declared} that"
+                " value, in a class with the enum's name"
+            )
 
-        step = record(*models)
-        if len(models) > 1:
-            return _by_literals(record(), {kind: record(kind) for kind in models}, step)
-        is_chosen = wanted and len(models) == 1 and _has_rival(models[0], wanted, union, choices)
-        return _converted(step, Loader(models[0]).load if is_chosen else None)
+        def make() -> Step:
+            return _enum(written, wanted, {s: known(s) for s in wanted["symbols"]}, not self._for_encoder)
 
-    def _default(self, field: Node, choices: Choices) -> Step:
+        return make() if declared.enums else self._once((id(written), id(wanted)), make)
+
+    def _model(self, written: Node, wanted: Node | None, models: list[Model], declared: Declared) -> Step:
+        def record(model: Model | None, values: Declared = UNDECLARED) -> Step:
+            key = (id(written), id(wanted), model, *map(id, values.members))
+            return self._once(key, lambda: self._record(written, wanted, model, values))
+
+        def instance(model: Model) -> Step:
+            """Makes the instance here if the fields alone could become another class of the union."""
+            has_rival = len(declared.models) > 1 or declared.mappings
+            return _converted(record(model), Loader().model(model) if has_rival else None)
+
+        if len(models) == 1:
+            return instance(models[0])
+        if not wanted or (not models and (declared.mappings or not declared.models)):
+            return record(None, declared.values)
+        if not (tags := tags_of(models, {field["name"] for field in wanted["fields"]})):
+            return self._mismatch(no_class(wanted["name"], declared))
+
+        count = len(self.mismatches)
+        steps = [(tags[model], instance(model)) for model in models]
+        del self.mismatches[count:]  # the record has the types of all these classes, and each needs only its own
+        return _by_tags(record(None), steps, declared)
+
+    def _default(self, field: Node, declared: Declared) -> Step:
         encoded = self._reader.default(field["type"], field["default"])
-        read = self._defaults._compile(field["type"], field["type"], choices)
+        read = self._defaults._compile(field["type"], field["type"], declared)
         return lambda data, at, depth, left: (read(encoded, 0, 0, [_BASE_VALUES])[0], at)
 
-    def _record(self, written: Node, wanted: Node | None, models: Choices, others: Choices) -> Step:
-        hints = {name: choices for kind in models for name, choices in field_choices(kind).items()}
+    def _record(self, written: Node, wanted: Node | None, model: Model | None, values: Declared) -> Step:
+        """`values` applies to the fields if there is no model."""
+        names = [field["name"] for field in wanted["fields"]] if wanted else []
+        places = {name: (name, values) for name in names} | (model.places_for(names) if model else {})
+        keys = [key for key, _ in places.values()]
+        if model and (reason := model.missing(keys) or model.forbidden(keys) or hidden_union(model)):
+            return self._mismatch(reason)
+
         targets, fields = _sources(written, wanted) if wanted else {}, []
         for field in written["fields"]:
-            name, kind = map(targets.get(field["name"], {}).get, ("name", "type"))
-            fields.append((name, self._compile(field["type"], kind, hints.get(name or "", others))))
-        count, found = len(fields), {name for name, _ in fields}
+            target = targets.get(field["name"])
+            key, declared = places[target["name"]] if target else (None, UNDECLARED)
+            fields.append((key, self._compile(field["type"], target and target["type"], declared)))
+        found, drops = {target["name"] for target in targets.values()}, len(targets) < len(fields)
         for field in [field for field in wanted["fields"] if field["name"] not in found] if wanted else ():
             if "default" not in field:
                 return _failing(f"the reader's field {field['name']} has no default, and the writer's schema lacks it")
             if not self._for_encoder:
-                fields.append((field["name"], self._default(field, hints.get(field["name"], others))))
-
-        def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
-            _spend(count, depth, left)
-            record = {}
-            try:
-                for name, read in fields:
-                    record[name], at = read(data, at, depth + 1, left)
-            except (ValueError, OverflowError) as error:
-                raise in_field(name or "?", error) from None
-            if None in found:  # the dropped fields
-                del record[None]
-            return record, at
-
-        return step
+                key, declared = places[field["name"]]
+                fields.append((key, self._default(field, declared)))
+        return _fields(fields, len(written["fields"]), drops)

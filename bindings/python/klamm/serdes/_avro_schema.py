@@ -7,13 +7,14 @@ import contextlib
 import json
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from struct import Struct
 from typing import Any, TypeAlias
 
 from .._arguments import instance
 from ._base import parsing_schema, write_long
 from ._registry import Imports, Schema
+from ._unions import Branch
 
 Node: TypeAlias = dict[str, Any]
 """A type's JSON object, with full names. A union has the type "union", and "branches"."""
@@ -252,16 +253,11 @@ class AvroSchema:
                 return bytes(value, "latin-1")
         raise ValueError(f"the default {value!r} is not a valid {label_of(node)}")
 
-    def alternatives(self) -> Iterator[list[str]]:
-        """Yields the names of the records in each union that has several."""
-        records = [node for node in self.named.values() if node["type"] in RECORDS]
-        pending = [field["type"] for record in records for field in record["fields"]]
-        pending.append(self.root)
-        while pending:
-            node = self.node(pending.pop())
-            if key := _ITEM_KEYS.get(node["type"]):
-                pending.append(node[key])
-            elif node["type"] == "union":
-                pending += node["branches"]
-                if len(names := [branch["name"] for branch in self.branches(node) if branch["type"] in RECORDS]) > 1:
-                    yield names
+    def as_branch(self, node: Node) -> Branch:
+        """Describes a record or an enum, for pairing it with a class."""
+        if node["type"] == "enum":
+            return Branch(node["name"], dict.fromkeys(node["symbols"], ()))
+        return Branch(node["name"], {field["name"]: self._constants(field) for field in node["fields"]})
+
+    def _constants(self, field: Node) -> list[Any]:
+        return [field["default"]] if "default" in field else list(self.node(field["type"]).get("symbols", ()))

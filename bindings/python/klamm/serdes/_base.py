@@ -13,7 +13,7 @@ import uuid
 from collections.abc import Callable, Iterator
 from typing import Any, ClassVar, NoReturn, TypeAlias, TypeVar
 
-from .._arguments import instance
+from .._arguments import function, instance, takes_arguments
 from .._serialization import Deserializer, SerializationContext, Serializer
 from .._types import Config
 from ..errors import (
@@ -21,6 +21,7 @@ from ..errors import (
     IllegalArgumentError,
     RegistryAccessError,
     RegistryUnavailableError,
+    SchemaMismatchError,
     SerializationError,
 )
 from ._http import SchemaRegistryError
@@ -32,6 +33,8 @@ T = TypeVar("T")
 Write: TypeAlias = Callable[[Any], bytes]
 Read: TypeAlias = Callable[[bytes, bytes | None], Any]
 """Takes the data after the id, and the rest of the header in the header form."""
+ToDict: TypeAlias = Callable[[Any, SerializationContext], Any]
+FromDict: TypeAlias = Callable[[Any, SerializationContext], T]
 
 _BYTES = [bytes([number]) for number in range(256)]
 _ROLES = ("value", "key")
@@ -84,6 +87,11 @@ def _describe(error: Exception) -> str:
     return str(error)[:1000] or type(error).__name__
 
 
+def _hook(name: str, hook: T) -> T:
+    takes_arguments(name, hook, "the value", "a SerializationContext")
+    return function(name, hook)
+
+
 def _refuse(reason: str, *_: object) -> NoReturn:
     raise ValueError(reason)
 
@@ -98,7 +106,15 @@ class SchemaSerializer(Serializer[Any]):
 
     _type: ClassVar[SchemaType]
 
-    def __init__(self, registry: SchemaRegistry, schema: Schema | None, name: str, config: Config | None) -> None:
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        schema: Schema | None,
+        name: str,
+        config: Config | None,
+        to_dict: ToDict | None = None,
+    ) -> None:
+        self._to_dict = _hook("to_dict", to_dict)
         self._registry, self._schema, self._name = instance("registry", registry, SchemaRegistry), schema, name
         settings = read_settings(config or {}, type(self).__name__, registry._settings)
         self._settings = settings
@@ -116,10 +132,13 @@ class SchemaSerializer(Serializer[Any]):
         instead of waiting, unless context.may_block.
 
         Raises SerializationError if the value does not fit, or its subclass SchemaRegistryError if the registry refuses
-        the schema. Raises RegistryUnavailableError or RegistryAccessError if it cannot ask the registry.
+        the schema. Raises RegistryUnavailableError or RegistryAccessError if it cannot ask the registry. The
+        exceptions of to_dict pass through.
         """
         key = (context.topic, context.is_key)
         prefix, header, write = self._targets.permanent.get(key) or self._targets.get(key, context.may_block)
+        if self._to_dict:
+            value = self._to_dict(value, context)
         try:
             data = prefix + write(value)
         except MemoryError:
@@ -214,7 +233,10 @@ class SchemaDeserializer(Deserializer[T]):
 
     _type: ClassVar[SchemaType]
 
-    def __init__(self, registry: SchemaRegistry) -> None:
+    def __init__(self, registry: SchemaRegistry, into: object = None, from_dict: FromDict[T] | None = None) -> None:
+        if into is not None and from_dict is not None:
+            raise TypeError("pass either into or from_dict, not both")
+        self._from_dict = _hook("from_dict", from_dict)
         self._registry = instance("registry", registry, SchemaRegistry)
         self._readers = Lookups(self._fetch, registry._settings["max.schemas.per.subject"])
 
@@ -224,8 +246,9 @@ class SchemaDeserializer(Deserializer[T]):
         The first call for a schema asks the registry, for at most schema.registry.timeout.ms. It raises WouldBlock
         instead of waiting, unless context.may_block.
 
-        Raises SerializationError if the data is damaged or does not fit, or if the registry says that its schema does
-        not exist. After RegistryUnavailableError or RegistryAccessError, the record may be good.
+        Raises SerializationError if the data is damaged or fails validation, or if the registry says that its schema
+        does not exist. After SchemaMismatchError, RegistryUnavailableError or RegistryAccessError, the record may be
+        good. The exceptions of from_dict pass through.
         """
         if context.headers and (header := dict(context.headers).get(_HEADERS[context.is_key])) is not None:
             (tag, rest), payload = _split_header(header), data
@@ -240,11 +263,11 @@ class SchemaDeserializer(Deserializer[T]):
             read = self._readers.get(key, context.may_block, data)
         try:
             value: T = read(payload, rest)
-        except MemoryError:
+        except (MemoryError, SchemaMismatchError):
             raise
         except Exception as error:
             raise SerializationError(_describe(error)) from error
-        return value
+        return self._from_dict(value, context) if self._from_dict else value
 
     @abc.abstractmethod
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
@@ -267,7 +290,7 @@ class SchemaDeserializer(Deserializer[T]):
                 if is_for_readers:  # ignoring it could pass off an encrypted field as the value
                     raise ValueError(f"it has the rule {rule!r}, and Klamm does not run rules")
             return self._reader(call, writer)
-        except RegistryUnavailableError:
+        except (RegistryUnavailableError, SchemaMismatchError):
             raise
         except Exception as error:
             raise RegistryAccessError(f"cannot use schema id {number}: {_describe(error)}") from None

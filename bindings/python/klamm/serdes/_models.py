@@ -1,22 +1,21 @@
-"""Converts between plain values and the application's dataclasses and pydantic models. It never imports pydantic."""
-import contextlib
+"""Describes the application's classes: what their annotations declare, and under which keys their fields go.
+
+pydantic validates and dumps its own classes, with everything inside them. It is imported only if one appears.
+"""
 import dataclasses
 import datetime
 import decimal
 import enum
 import functools
-import itertools
-import math
-import sys
 import typing
 import uuid
 from collections import abc
 from types import NoneType, UnionType
 from typing import Any, TypeAlias
 
+from ..errors import SchemaMismatchError
+
 Convert: TypeAlias = abc.Callable[[Any], Any]
-Choices: TypeAlias = tuple[Any, ...]
-"""The types that the application's class allows for a value. It is empty if the class does not say."""
 
 
 def real_class(kind: Any) -> Any:
@@ -24,11 +23,20 @@ def real_class(kind: Any) -> Any:
     return kind.__bases__[0] if getattr(kind, "__module__", None) == "freezegun.api" else kind
 
 
-_FROM_TEXT: dict[Any, Convert] = {
-    kind: kind.fromisoformat for kind in map(real_class, (datetime.datetime, datetime.date, datetime.time))
+DATETIME, DATE = real_class(datetime.datetime), real_class(datetime.date)
+NUMBERS = (int, float, decimal.Decimal)
+LISTS = (list, tuple, set, frozenset, abc.Sequence)
+SOURCES: dict[Any, tuple[type, ...]] = {
+    **{kind: (kind,) for kind in (NoneType, bool, bytes, datetime.timedelta)},
+    **{kind: (kind, str) for kind in (DATETIME, DATE, datetime.time)},
+    int: NUMBERS,
+    float: NUMBERS,
+    decimal.Decimal: (*NUMBERS, str),
+    str: (str, uuid.UUID),
+    uuid.UUID: (uuid.UUID, str, bytes),
 }
-_FROM_TEXT |= {uuid.UUID: uuid.UUID, decimal.Decimal: decimal.Decimal}
-_SCALARS = (NoneType, bool, int, float, str, bytes, datetime.timedelta, *_FROM_TEXT)
+"""The classes of the values that can fill a dataclass's field of each scalar type."""
+_QUALIFIERS = ("Final", "Required", "NotRequired", "ReadOnly")  # from typing or typing_extensions
 
 
 class Mismatch(ValueError):
@@ -54,351 +62,424 @@ def in_field(name: str, error: Exception) -> Mismatch:
     return mismatch
 
 
-def is_pydantic(kind: object) -> bool:
-    return hasattr(kind, "model_validate")
+def class_of(hint: Any) -> Any:
+    return typing.get_origin(hint) or hint
 
 
-def is_model(kind: object) -> bool:
-    return isinstance(kind, type) and (hasattr(kind, "__dataclass_fields__") or is_pydantic(kind))
+def name_of(hint: Any) -> str:
+    """Returns a type as people write it, without modules: Page[Order]."""
+    name, arguments = getattr(hint, "__name__", str(hint)), typing.get_args(hint)
+    return f"{name}[{', '.join(map(name_of, arguments))}]" if arguments else name
 
 
-def is_union(hint: object) -> bool:
-    return typing.get_origin(unwrapped(hint)) in (typing.Union, UnionType)
+def _is_subclass(kind: Any, base: Any) -> bool:
+    return isinstance(kind, type) and issubclass(kind, base)
 
 
-def unwrapped(hint: Any) -> Any:
-    """Removes Annotated, Final, NewType and the `type` statement."""
-    if typing.get_origin(hint) in (typing.Annotated, typing.Final):
-        return unwrapped(typing.get_args(hint)[0])
-    inner = getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None)
-    return unwrapped(inner) if inner else real_class(hint)
+def is_pydantic(kind: Any) -> bool:
+    return isinstance(kind, type) and (hasattr(kind, "model_validate") or "__pydantic_validator__" in vars(kind))
 
 
-def pydantic_fields(kind: Any) -> dict[str, Any]:
-    """Completes a pydantic model or dataclass first, because a field with a forward reference lacks its settings."""
-    if is_pydantic(kind):
-        kind.model_rebuild(raise_errors=False)
-        return dict(kind.model_fields)
-    if vars(kind).get("__pydantic_complete__") is False:
-        sys.modules["pydantic.dataclasses"].rebuild_dataclass(kind, raise_errors=False)
-    return getattr(kind, "__pydantic_fields__", {})
+def is_model(kind: Any) -> bool:
+    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or is_pydantic(kind))
 
 
-def generates_alias(generator: Any, name: str) -> bool:
-    return bool(generator) and (not callable(generator) or generator(name) != name)
+def is_root_model(kind: Any) -> bool:
+    return bool(getattr(kind, "__pydantic_root_model__", False))
 
 
-def has_aliases(kind: Any) -> bool:
-    """Says whether a pydantic dataclass renames a field. Before pydantic 2.12, its fields lack generated aliases."""
-    fields, generator = pydantic_fields(kind), getattr(kind, "__pydantic_config__", {}).get("alias_generator")
-    if any(field.alias is None and generates_alias(generator, name) for name, field in fields.items()):
-        return True
-    return any(
-        alias not in (None, name) for name, f in fields.items() for alias in (f.validation_alias, f.serialization_alias)
-    )
+def _is_typed_dict(kind: Any) -> bool:
+    return _is_subclass(kind, dict) and hasattr(kind, "__required_keys__")
 
 
-def _refuse_aliases(kind: Any) -> None:
-    """We read and write a pydantic dataclass like any other, so its aliased fields would get their defaults."""
-    if has_aliases(kind):
-        raise TypeError(f"the pydantic dataclass {kind.__name__} has aliases: use a pydantic model")
+def _settings_of(owner: Any) -> Any:
+    return getattr(owner, "model_config", None) or getattr(owner, "__pydantic_config__", {})
+
+
+def _adapter_for(hint: Any, owner: Any) -> Any:
+    """Returns pydantic's TypeAdapter for a type inside the class `owner`, whose settings it inherits."""
+    import pydantic
+
+    if is_pydantic(hint):
+        return pydantic.TypeAdapter(hint)
+    return pydantic.TypeAdapter(typing.Optional[hint], config=_settings_of(owner))  # a bare class takes no settings
 
 
 @functools.lru_cache(1024)
-def _field_names(kind: Any) -> tuple[str, ...]:
-    _refuse_aliases(kind)
-    if any(field.exclude for field in pydantic_fields(kind).values()):
-        raise TypeError(f"the pydantic dataclass {kind.__name__} excludes a field: use a pydantic model")
-    return tuple(field.name for field in dataclasses.fields(kind))
+def dumper_for(kind: Any, mode: str) -> Convert:
+    """Returns a function that turns an instance into a dict. `mode` is pydantic's."""
+    if hasattr(kind, "model_validate"):
+        return lambda value: value.model_dump(mode=mode, by_alias=True)
+    if is_pydantic(kind):
+        return functools.partial(_adapter_for(kind, kind).dump_python, mode=mode, by_alias=True)
+    if dataclasses.is_dataclass(kind):
+        names = [field.name for field in dataclasses.fields(kind)]
+        return lambda value: {name: getattr(value, name) for name in names}
+    if issubclass(kind, abc.Mapping):
+        return dict
+    raise WrongClass(f"expected a dict, a dataclass or a pydantic 2 model, but got {kind.__name__}: pass to_dict")
 
 
-def fields_of(value: Any, mode: str = "python") -> Any:
-    """Returns a mapping or a model as a dict. `mode` is pydantic's."""
-    if hasattr(value, "__dataclass_fields__"):
-        return {name: getattr(value, name) for name in _field_names(value.__class__)}
-    if is_pydantic(value):
-        return value.model_dump(mode=mode, by_alias=True)
-    if isinstance(value, abc.Mapping):
-        return dict(value)
-    raise expected("a dict, a dataclass or a pydantic model", value)
+def is_list(kind: Any) -> bool:
+    """Says whether the class is a list, a set, a deque, a NumPy vector or the like."""
+    return issubclass(kind, abc.Collection) and not issubclass(kind, (str, bytes, bytearray, abc.Mapping, enum.Enum))
 
 
-def unique_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
-    """Like dict(), but refuses to drop the value of a repeated key."""
-    result = dict(pairs)
-    if len(result) < len(pairs):
-        raise Mismatch("two keys of a dict become the same key")
-    return result
+def items_of(value: Any) -> list[Any]:
+    is_numeric = getattr(getattr(value, "dtype", None), "kind", None) in ("b", "i", "u", "f")
+    return value.tolist() if is_numeric else list(value)  # tolist() is faster, but would turn times into integers
 
 
-class MapEntries(dict[str, Any]):
-    """An Avro map, which a union must not take for a model's fields."""
+def text_of(value: Any) -> str | None:
+    """Returns the usual text for a time, a UUID or a Decimal. Returns None for any other value."""
+    if isinstance(value, (DATE, datetime.time)):
+        return str(value.isoformat())
+    return str(value) if isinstance(value, (uuid.UUID, decimal.Decimal)) else None
 
 
-class LongNumber(float):
-    """A JSON number that keeps its text, because a float may lose some of its digits."""
+def _substituted(hint: Any, arguments: dict[Any, Any]) -> Any:
+    """Replaces the type variables in an annotation."""
+    if isinstance(hint, typing.TypeVar):
+        return arguments.get(hint, hint)
+    variables = getattr(hint, "__parameters__", ()) if arguments and typing.get_origin(hint) else ()
+    return hint[tuple(arguments.get(variable, variable) for variable in variables)] if variables else hint
 
-    def __init__(self, text: str) -> None:
-        self._text = text
+
+def _type_arguments(hint: Any) -> dict[Any, Any]:
+    """Returns the types that a generic class and its bases were given."""
+    kind = class_of(hint)
+    arguments = dict(zip(getattr(kind, "__parameters__", ()), typing.get_args(hint)))
+    for base in getattr(kind, "__orig_bases__", ()):
+        if dataclasses.is_dataclass(class_of(base)):
+            arguments = _type_arguments(_substituted(base, arguments)) | arguments
+    return arguments
+
+
+@dataclasses.dataclass(frozen=True)
+class Context:
+    """What the classes around a value say about it."""
+
+    is_reading: bool = False
+    """Writing can do without an annotation that cannot be resolved, such as one imported under TYPE_CHECKING."""
+    owner: Any = None
+    """The closest pydantic class."""
+    has_validator: bool = False
+    """Whether the application's code sees the value before pydantic does. Any data may then be valid."""
+    has_serializer: bool = False
+    """Whether the application's code makes the value's dump, which may then have any shape and order."""
+
+    def adding(self, has_validator: bool, has_serializer: bool) -> "Context":
+        flags = self.has_validator or has_validator, self.has_serializer or has_serializer
+        return Context(self.is_reading, self.owner, *flags)
+
+
+class Declared:
+    """The types that an annotation allows for one value. `place` names that annotation in errors."""
+
+    def __init__(self, hint: Any = Any, context: Context = Context(), place: str = "into") -> None:
+        self.hint, self.context, self.place = hint, context, place
+        self.members: list[Any] = []
+        """The members of the union, without Annotated, aliases and type variables."""
+        self._add(hint)
+
+        self.types: list[Any] = []
+        """The members, with the types inside each RootModel in its place."""
+        for member in self.members:
+            if is_root_model(member):
+                root = model_of(member, self.context).fields[0].declared
+                self.types, self.context = self.types + root.types, root.context
+            else:
+                self.types.append(member)
+
+    def _add(self, hint: Any) -> None:
+        origin, parts = typing.get_origin(hint), typing.get_args(hint)
+        if origin is typing.Annotated:
+            self._add_metadata(parts[1:])
+            parts = parts[:1]
+        elif isinstance(hint, typing.TypeVar):
+            parts = hint.__constraints__ or (hint.__bound__ or Any,)
+        elif hasattr(hint, "__supertype__"):  # NewType
+            parts = (hint.__supertype__,)
+        elif hasattr(hint, "__value__"):  # the `type` statement
+            parts = (_substituted(hint.__value__, dict(zip(hint.__type_params__, parts))),)
+        elif origin not in (typing.Union, UnionType) and getattr(origin, "_name", None) not in _QUALIFIERS:
+            member, parts = NoneType if hint is None else real_class(hint), ()
+            self.members += [] if member in self.members else [member]
+        for part in parts:
+            self._add(part)
+
+    def _add_metadata(self, metadata: tuple[Any, ...]) -> None:
+        for item in metadata:
+            is_serializer = hasattr(item, "when_used")
+            is_early = hasattr(item, "__get_pydantic_core_schema__") and type(item).__name__ != "AfterValidator"
+            self.context = self.context.adding(is_early and not is_serializer, is_serializer)
 
     def __str__(self) -> str:
-        return self._text
+        return " | ".join("None" if member is NoneType else name_of(member) for member in self.members)
 
+    @functools.cached_property
+    def models(self) -> list["Model"]:
+        hints = [hint for hint in self.types if is_model(class_of(hint)) or _is_typed_dict(class_of(hint))]
+        return [model_of(hint, self.context) for hint in hints]
 
-def _load_scalar(kind: type, value: Any) -> Any:
-    found = type(value)
-    if found is kind:
-        return value
-    is_number = found in (int, float, LongNumber, decimal.Decimal)
-    if found is str and len(value) > 8 and value.isdigit() and issubclass(kind, real_class(datetime.date)):
-        raise Mismatch(f"{value!r} is not an ISO 8601 date")  # fromisoformat() takes a digit for the separator
-    if (found is str and kind in _FROM_TEXT) or (is_number and kind is decimal.Decimal):
-        return _FROM_TEXT[kind](str(value))
-    if found is decimal.Decimal and kind is float and math.isinf(value):
-        raise Mismatch("the number is too large for a float")
-    if (is_number and kind is float) or (found is uuid.UUID and kind is str):
-        return kind(value)
-    if is_number and kind is int and float(value).is_integer():
-        exact = decimal.Decimal(str(value) if found is LongNumber else value)
-        if exact == int(exact):
-            return int(exact)
-    if real_class(found) is kind:
-        return value
-    raise expected(kind.__name__, value)
+    @functools.cached_property
+    def enums(self) -> list[Any]:
+        return [hint for hint in self.types if isinstance(hint, enum.EnumType)]
 
+    @functools.cached_property
+    def without_enums(self) -> "Declared":
+        return Declared(typing.Union[(None, *(hint for hint in self.types if hint not in self.enums))], self.context)
 
-def _load_json_int(value: Any) -> Any:
-    """Reads 1e30 as 10**30, not as the nearest float."""
-    if type(value) is int:
-        return value
-    is_whole_float = type(value) is float and value.is_integer()
-    return _load_scalar(int, decimal.Decimal(str(value)) if is_whole_float else value)
+    @functools.cached_property
+    def literals(self) -> tuple[Any, ...]:
+        """The allowed values, if the annotation is a Literal. An enum's member counts as its value."""
+        if any(class_of(hint) is not typing.Literal for hint in self.types):
+            return ()
+        return tuple(getattr(value, "value", value) for hint in self.types for value in typing.get_args(hint))
 
+    @functools.cached_property
+    def mappings(self) -> list[Any]:
+        kinds = zip(self.types, map(class_of, self.types))
+        return [hint for hint, kind in kinds if _is_subclass(kind, abc.Mapping) and not _is_typed_dict(kind)]
 
-def _key_loader(kind: Any, load: Convert) -> Convert:
-    """Parses a number first, because the keys of JSON and Avro are strings."""
-    if kind in (int, float):
-        return typing.cast(Convert, kind)
-    if isinstance(kind, enum.EnumType) and issubclass(kind, int):
-        return lambda key: load(int(key))
-    return load
+    @functools.cached_property
+    def items(self) -> "Declared":
+        """What it declares for the items of a list."""
+        lists = [hint for hint in self.types if _is_subclass(class_of(hint), abc.Iterable)]
+        lists = [hint for hint in lists if typing.get_origin(hint) and hint not in self.mappings]
+        return self._inner([part for hint in lists for part in typing.get_args(hint) if part is not ...])
 
+    @functools.cached_property
+    def values(self) -> "Declared":
+        """What it declares for the values of a dict."""
+        return self._inner([part for hint in self.mappings for part in typing.get_args(hint)[1:]])
 
-def _checked(value: Any, kind: type) -> Any:
-    if not isinstance(value, kind):
-        raise expected(kind.__name__, value)
-    return value
+    def _inner(self, hints: list[Any]) -> "Declared":
+        is_open = not hints or any(hint in (Any, object, dict, *LISTS) for hint in self.types)
+        return Declared(typing.Union[tuple(hints + is_open * [Any])], self.context, self.place)
 
+    @functools.cached_property
+    def _adapter(self) -> Any:
+        return _adapter_for(self.hint, self.context.owner)
 
-def _stands_for(choice: Any, value: Any) -> bool:
-    """Compares a literal or an enum's member with a plain value. Unlike ==, it does not take True for 1."""
-    plain = getattr(choice, "value", choice)
-    return bool(plain == value) and isinstance(plain, bool) == isinstance(value, bool)
+    def text_for(self, value: Any) -> str | None:
+        """Returns the string that stands for a value of a declared type, such as a URL, or else None."""
+        if hasattr(value, "get_secret_value"):  # pydantic would write asterisks
+            raise Mismatch("the value is secret: exclude the field, or reveal it in a field_serializer")
+        if not self.context.owner:
+            return text_of(value) if real_class(type(value)) in self.types else None
+        if isinstance(value, (int, float, bytes, dict, list)):
+            return None
+        text = self._adapter.dump_python(value, mode="json", warnings=False)
+        return text if isinstance(text, str) else None
 
+    def takes(self, found: type) -> bool:
+        """Says whether a value of this class may be valid. It assumes so for the types that it does not know."""
+        if self.context.has_validator or any(model.context.has_validator for model in self.models):
+            return True
+        return any(self._takes(class_of(hint), found) for hint in self.types)
 
-def _load_enum(kind: Any, value: Any) -> Any:
-    member = kind(_checked(value, kind) if isinstance(value, enum.Enum) else value)
-    if member is not value and member.value == value and not _stands_for(member, value):
-        raise expected(kind.__name__, value)
-    return member
+    def _takes(self, kind: Any, found: type) -> bool:
+        if kind in LISTS or kind in (dict, abc.Mapping) or is_model(kind):
+            return found is (list if kind in LISTS else dict)
+        if kind is typing.Literal or isinstance(kind, enum.EnumType):
+            return found in SOURCES
+        if kind not in SOURCES or found in SOURCES[kind]:
+            return True
 
-
-def _load_literal(choices: tuple[Any, ...], value: Any) -> Any:
-    for choice in choices:
-        if _stands_for(choice, value):
-            return choice
-    raise Mismatch(f"expected one of {choices}")
-
-
-def _fits(kind: Any, value: dict[str, Any]) -> bool:
-    """Says whether a dict has a model's required fields and literals. Trying to load it could take exponential time."""
-    required = [keys for keys, (_, _, is_required) in zip(field_keys(kind), arguments_of(kind)) if is_required]
-    return fits_literals(kind, value) and not any(map(value.keys().isdisjoint, required))
-
-
-@functools.lru_cache(1024)
-def field_keys(kind: Any) -> list[set[str]]:
-    """Returns the keys under which each of arguments_of() may be found."""
-    keys = [{name} for name, _, _ in arguments_of(kind)]
-    for found, (name, field) in zip(keys, kind.model_fields.items() if is_pydantic(kind) else ()):
-        aliases = getattr(field.validation_alias, "choices", [field.validation_alias or name])
-        found.update(getattr(alias, "path", [alias])[0] for alias in aliases)
-        if kind.model_config.get("populate_by_name") or kind.model_config.get("validate_by_name"):
-            found.add(name)
-    return keys
-
-
-@functools.lru_cache(1024)
-def _literals(kind: Any) -> dict[str, tuple[Any, ...]]:
-    return {
-        name: typing.get_args(hint) for name, hint, _ in arguments_of(kind) if typing.get_origin(hint) is typing.Literal
-    }
-
-
-def fits_literals(kind: Any, value: dict[str, Any]) -> bool:
-    for name, choices in _literals(kind).items():
-        if name in value and not any(_stands_for(choice, value[name]) for choice in choices):
+        # pydantic converts more than we do.
+        if not self.context.owner or kind is NoneType:
             return False
-    return True
+        if kind is str:
+            return found is bytes or (found in NUMBERS and "coerce_numbers_to_str" in _settings_of(self.context.owner))
+        return found in (str, bytes, bool, *NUMBERS) or {kind, found} == {DATE, DATETIME}
 
 
-def literals_differ(models: list[Any]) -> bool:
-    """Says whether any two of the classes have a Literal field of the same name, with no value in common."""
-    pairs = itertools.combinations(map(_literals, models), 2)
-    return all(any(set(a[name]).isdisjoint(b[name]) for name in a.keys() & b.keys()) for a, b in pairs)
+UNDECLARED = Declared()
 
 
-@functools.lru_cache(1024)
-def arguments_of(kind: Any) -> list[tuple[str, Any, bool]]:
-    """Returns the name and annotation of each of a model's arguments, and whether it is required."""
-    if is_pydantic(kind):
-        kind.model_rebuild()
-        return [(f.alias or name, f.annotation, f.is_required()) for name, f in kind.model_fields.items()]
-    hints, missing = typing.get_type_hints(kind), dataclasses.MISSING
-    fields = [field for field in dataclasses.fields(kind) if field.init]
-    return [(f.name, hints[f.name], f.default is missing and f.default_factory is missing) for f in fields]
+def declared_by(into: Any) -> Declared:
+    return Declared(Any if into is None else into, Context(is_reading=True))
 
 
-def choices_of(*hints: Any) -> Choices:
-    """Returns the types that the annotations allow, without unions."""
-    found: list[Any] = []
-    for hint in map(unwrapped, hints):
-        if getattr(hint, "__pydantic_root_model__", False):
-            found += choices_of(arguments_of(hint)[0][1])
-        elif isinstance(hint, typing.TypeVar) and (hint.__bound__ or hint.__constraints__):
-            found += choices_of(*hint.__constraints__ or [hint.__bound__])
+@dataclasses.dataclass(eq=False)
+class Field:
+    name: str
+    declared: Declared
+    is_required: bool
+    read_keys: list[str]
+    """The keys from which the class takes the value, in the order in which it tries them."""
+    written_key: str | None
+    """None if the field is excluded from dumps."""
+    has_path: bool = False
+    """Whether pydantic takes the value from somewhere below a key."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Model:
+    """A dataclass, a TypedDict or a pydantic model. `hint` includes the arguments of a generic one."""
+
+    hint: Any
+    context: Context
+
+    def __str__(self) -> str:
+        return name_of(self.hint)
+
+    @functools.cached_property
+    def kind(self) -> Any:
+        """The class of its instances."""
+        return dict if _is_typed_dict(class_of(self.hint)) else class_of(self.hint)
+
+    @functools.cached_property
+    def title(self) -> str:
+        return _settings_of(self.kind).get("title") or str(self)
+
+    @functools.cached_property
+    def computed_keys(self) -> set[str]:
+        return {getter.info.alias or name for name, getter in _decorators(self.kind, "computed_fields").items()}
+
+    @functools.cached_property
+    def fields(self) -> list[Field]:
+        try:
+            return self._pydantic_fields() if hasattr(self.kind, "model_validate") else self._annotated_fields()
+        except NameError as error:
+            advice = "call its model_rebuild()" if is_pydantic(self.kind) else "define its types at the module's level"
+            raise SchemaMismatchError(f"{self} has an unknown annotation {error.name!r}: {advice}") from None
+
+    def _pydantic_fields(self) -> list[Field]:
+        self.kind.model_rebuild(raise_errors=self.context.is_reading)  # resolves forward references
+        fields = []
+        for name, info in self.kind.model_fields.items():
+            hint = typing.Annotated[(info.annotation, *info.metadata)] if info.metadata else info.annotation
+            fields.append(self._field(name, hint, info.is_required(), [info]))
+        return fields
+
+    def _annotations(self) -> dict[str, Any]:
+        try:
+            hints = typing.get_type_hints(class_of(self.hint), include_extras=True)
+        except NameError:
+            if self.context.is_reading:
+                raise
+            return {}
+        return {name: _substituted(hint, _type_arguments(self.hint)) for name, hint in hints.items()}
+
+    def _annotated_fields(self) -> list[Field]:
+        hints, fields = self._annotations(), []
+        if self.kind is dict:
+            return [self._field(name, hint, False, []) for name, hint in hints.items()]
+        for field in dataclasses.fields(self.kind):
+            infos = [field.default] if hasattr(field.default, "is_required") else []  # pydantic.Field() as the default
+            has_default = not infos and field.default is not field.default_factory  # otherwise both are MISSING
+            found = self._field(field.name, hints.get(field.name, Any), not has_default, infos)
+            fields.append(found if field.init else dataclasses.replace(found, is_required=False, read_keys=[]))
+        return fields
+
+    def _field(self, name: str, hint: Any, is_required: bool, infos: list[Any]) -> Field:
+        """`infos` are pydantic's FieldInfo, which has an effect only inside a pydantic class."""
+        context = self.context.adding(*_customized(self.kind, name))
+        declared = Declared(hint, context, f"{self}.{name}")
+        if not context.owner:
+            return Field(name, declared, is_required, [name], name)
+
+        infos = infos + [item for item in getattr(hint, "__metadata__", ()) if hasattr(item, "is_required")]
+        is_required = is_required and all(info.is_required() for info in infos)
+        settings = _settings_of(context.owner)
+        read, written = (_alias(name, side, infos, settings) for side in ("validation_alias", "serialization_alias"))
+        paths = [getattr(choice, "path", [choice]) for choice in getattr(read, "choices", [read])]
+        if settings.get("validate_by_alias") is False:
+            paths = []
+        if settings.get("populate_by_name") or settings.get("validate_by_name") or not paths:
+            paths.append([name])
+        written = None if any(info.exclude for info in infos) else written
+        return Field(name, declared, is_required, [path[0] for path in paths], written, max(map(len, paths)) > 1)
+
+    def validator(self, is_json: bool) -> Convert:
+        """Returns pydantic's function that makes an instance from JSON text, or else from Avro's values."""
+        self.fields  # an unresolved annotation must fail now, not on each record
+        if hasattr(self.kind, "model_validate"):
+            from_json, from_python = self.kind.model_validate_json, self.kind.model_validate
         else:
-            found += choices_of(*typing.get_args(hint)) if is_union(hint) else [hint]
-    return tuple(hint for index, hint in enumerate(found) if hint not in found[:index])
+            adapter = _adapter_for(self.hint, self.context.owner)
+            from_json, from_python = adapter.validate_json, adapter.validate_python
+        validate: Convert = from_json if is_json else functools.partial(from_python, strict=False)  # Avro has no tuples
+        return validate
+
+    def fields_in(self, names: abc.Container[str], is_writing: bool = False) -> dict[str, Field]:
+        """Returns the field for each of a record's names that has one. An alias wins over an attribute's name."""
+        direct = [field for field in self.fields if is_writing or (field.read_keys and not field.has_path)]
+        read = [(key, f) for f in self.fields for key in f.read_keys if not (is_writing and f.has_path)]
+        written = [(field.written_key, field) for field in direct if field.written_key]
+        aliases = written + read if is_writing else read + written
+
+        found: dict[Field, str] = {}
+        for key, field in aliases + [(field.name, field) for field in direct]:
+            if key in names and field not in found and key not in found.values():
+                found[field] = key
+        return {key: field for field, key in found.items()}
+
+    def places_for(self, names: abc.Container[str]) -> dict[str, tuple[str, Declared]]:
+        """Returns, for each of a record's names that has a field, the key that the class reads and its annotation."""
+        places = {}
+        for name, field in self.fields_in(names).items():
+            key = name if name in field.read_keys else field.read_keys[0]
+            places[name] = key, UNDECLARED if field.has_path else field.declared
+        return places
+
+    def missing(self, names: abc.Container[str]) -> str | None:
+        """Explains why no data with these keys can fill the class, or returns None."""
+        for field in () if self.context.has_validator else self.fields:
+            if field.is_required and not any(key in names for key in field.read_keys):
+                return f"the schema has no field {field.read_keys[0]!r}: add it, or give {self}.{field.name} a default"
+        return None
+
+    def forbidden(self, names: abc.Iterable[str]) -> str | None:
+        """Explains why the class refuses data with these keys, or returns None."""
+        if _settings_of(self.context.owner).get("extra") != "forbid" or self.context.has_validator:
+            return None
+        extras = set(names).difference(*(field.read_keys for field in self.fields))
+        return f"the schema has the field {min(extras)!r}, which {self} forbids: add it there" if extras else None
 
 
-def item_choices(choices: Choices, of_map: bool) -> Choices:
-    """Returns the types for a list's items, or a map's values."""
-    items: list[Any] = []
-    for hint in choices:
-        kind: Any = typing.get_origin(hint)
-        if isinstance(kind, type) and issubclass(kind, abc.Mapping) == of_map:
-            items += typing.get_args(hint)[1 if of_map else 0 :]
-    return choices_of(*items)
+def _alias(name: str, side: str, infos: list[Any], settings: Any) -> Any:
+    """Unlike a model, a dataclass or a TypedDict does not tell the aliases that pydantic has generated for it."""
+    for info in infos:
+        if alias := getattr(info, side) or info.alias:
+            return alias
+    generate = settings.get("alias_generator")
+    if generate and not callable(generate):  # an AliasGenerator
+        generate = getattr(generate, side) or generate.alias
+    return generate(name) if generate else name
 
 
-@functools.lru_cache(1024)
-def field_choices(kind: Any) -> dict[str, Choices]:
-    """Returns the types for a model's fields, under each name that it may accept."""
-    found: dict[str, Choices] = {}
-    for name, field in kind.model_fields.items() if arguments_of(kind) and is_pydantic(kind) else ():
-        aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
-        found |= {alias: choices_of(field.annotation) for alias in (name, *aliases) if isinstance(alias, str)}
-    return found | {name: choices_of(hint) for name, hint, _ in arguments_of(kind)}
+def _decorators(kind: Any, group: str) -> dict[str, Any]:
+    return getattr(getattr(kind, "__pydantic_decorators__", None), group, {})
 
 
-def has_mapping(choices: Choices) -> bool:
-    kinds = [typing.get_origin(hint) or hint for hint in choices]
-    return any(isinstance(kind, type) and issubclass(kind, abc.Mapping) for kind in kinds)
+def _customized(kind: Any, field: str | None) -> tuple[bool, bool]:
+    """Says whether a field, or else the class itself, has an early validator and whether it has a serializer."""
+
+    def modes(*groups: str) -> set[str]:
+        infos = [decorator.info for group in groups for decorator in _decorators(kind, group).values()]
+        return {info.mode for info in infos if field is None or {field, "*"} & set(info.fields)}
+
+    if field:
+        return bool(modes("field_validators", "validators") - {"after"}), bool(modes("field_serializers"))
+    has_init = getattr(kind, "__pydantic_custom_init__", False)
+    return has_init or bool(modes("model_validators", "root_validators") - {"after"}), bool(modes("model_serializers"))
 
 
-def letters(title: str) -> str:
-    """Java's generator gives the class OrderPaid the title "Order Paid"."""
-    return "".join(filter(str.isalnum, title.rpartition(".")[2])).lower()
+@functools.lru_cache(4096)
+def model_of(hint: Any, around: Context) -> Model:
+    kind = class_of(hint)
+    has_settings = is_pydantic(kind) or (around.owner and hasattr(kind, "__pydantic_config__"))
+    context = dataclasses.replace(around, owner=kind) if has_settings else around
+    return Model(hint, context.adding(*_customized(kind, None)))
 
 
-def _has_title(kind: Any, title: str) -> bool:
-    return letters(kind.__name__) == letters(title) or getattr(kind, "model_config", {}).get("title") == title
-
-
-def _members(hint: Any) -> list[Any]:
-    hint = unwrapped(hint)
-    return [found for part in typing.get_args(hint) for found in _members(part)] if is_union(hint) else [hint]
-
-
-def types_for_title(into: Any, title: str) -> list[Any]:
-    """Returns the types of a union that an object with this title may become."""
-    hints = _members(into)
-    models = list(filter(is_model, hints))
-    named = [kind for kind in models if _has_title(kind, title)]
-    if len(models) < 2 or (not named and literals_differ(models)):
-        return hints
-    return [hint for hint in hints if hint in named or hint is NoneType or not (named or hint in models)]
-
-
-class Loader:
-    """Makes instances of a type from plain values. An unsupported annotation raises TypeError in the constructor."""
-
-    def __init__(self, into: Any, is_json: bool = False) -> None:
-        self._is_json = is_json
-        self._models: dict[Any, Convert] = {}
-        self.needs_digits = False
-        self.load = self._compile(Any if into is None else into)
-
-    def _compile(self, hint: Any) -> Convert:
-        hint = unwrapped(hint)
-        kind, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
-        if kind in (Any, object):
-            return lambda value: value
-        if kind in _SCALARS:
-            self.needs_digits |= kind in (int, decimal.Decimal)
-            return _load_json_int if kind is int and self._is_json else functools.partial(_load_scalar, kind)
-        if kind is typing.Literal:
-            return functools.partial(_load_literal, arguments)
-        if is_union(hint):
-            return self._union([unwrapped(argument) for argument in arguments])
-        if isinstance(kind, enum.EnumType):
-            return functools.partial(_load_enum, kind)
-        if is_pydantic(kind):
-            kind.model_rebuild()  # an unresolved annotation must fail now, not on each record
-            return functools.partial(kind.model_validate, strict=False)
-        if is_model(kind):
-            return self._models.get(kind) or self._dataclass(kind)
-        if kind in (dict, abc.Mapping):
-            key, item = map(self._compile, arguments or (Any, Any))
-            key = _key_loader(unwrapped(arguments[0]), key) if arguments else key
-            return lambda value: unique_dict([(key(k), item(v)) for k, v in _checked(value, dict).items()])
-        if kind in (list, set, frozenset, abc.Sequence) or (kind is tuple and arguments[1:] == (...,)):
-            item, make = self._compile(arguments[0] if arguments else Any), list if kind is abc.Sequence else kind
-            return lambda value: make(map(item, _checked(value, list)))
-        raise TypeError(f"cannot deserialize into {hint!r}: use a pydantic model, or a dataclass with plain types")
-
-    def _dataclass(self, kind: Any) -> Convert:
-        def load(value: Any) -> Any:
-            if type(value) is not dict:
-                return _checked(value, kind)
-            arguments = {}
-            for name, convert in fields:
-                if name in value:
-                    try:
-                        arguments[name] = convert(value[name])
-                    except (ValueError, ArithmeticError) as error:
-                        raise in_field(name, error) from None
-            return kind(**arguments)
-
-        _refuse_aliases(kind)
-        self._models[kind] = load  # a field may have this type
-        fields = [(name, self._compile(hint)) for name, hint, _ in arguments_of(kind)]
-        return load
-
-    def _union(self, hints: list[Any]) -> Convert:
-        day, moment = real_class(datetime.date), real_class(datetime.datetime)
-        if day in hints and moment in hints[: hints.index(day)]:  # it would take a date's text for midnight
-            hints.remove(day)
-            hints.insert(hints.index(moment), day)
-        others = [self._compile(hint) for hint in hints if hint is not NoneType]
-        models = {hint: self._compile(hint) for hint in hints if is_model(hint)}
-        rest = [self._compile(hint) for hint in hints if not is_model(hint)]
-        names = " or ".join(getattr(hint, "__name__", str(hint)) for hint in hints)
-
-        def load(value: Any) -> Any:
-            if type(value) in hints:
-                return value
-            if len(others) == 1:
-                return others[0](value)
-            if type(value) is dict and (fitting := [kind for kind in models if _fits(kind, value)]):
-                best = [kind for kind in fitting if value.keys() <= set().union(*field_keys(kind))] or fitting
-                if len(best) > 1:
-                    raise Mismatch(f"the value fits more than one of {names}: add a Literal field that differs")
-                return models[best[0]](value)
-            for convert in rest:
-                with contextlib.suppress(ValueError, ArithmeticError):
-                    return convert(value)
-            raise expected(names, value)
-
-        return load
+@functools.lru_cache(4096)
+def model_for(kind: Any, declared: Declared) -> Model | None:
+    """Returns the model for the class of a value. Returns None for plain data."""
+    found = [model for model in declared.models if model.kind is kind]
+    if len(found) == 1 and not (kind is dict and declared.mappings):
+        return found[0]
+    return model_of(kind, declared.context) if is_model(kind) else None

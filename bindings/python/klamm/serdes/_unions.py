@@ -1,108 +1,148 @@
-"""Refuses the annotations under which pydantic would guess the class of an Avro union's value.
-
-A union's class comes from the name of its record or enum. That needs the annotation of the field, which we find only
-through models, dataclasses and collections, and only by a plain name or alias.
-"""
+"""Pairs the classes of a union with its records or enums. Writers and readers use the same pairs."""
 import contextlib
-import enum
-import typing
+import dataclasses
+import itertools
 from collections import abc
-from typing import Any
+from typing import Any, TypeAlias
 
-from ._models import (
-    Choices,
-    choices_of,
-    field_keys,
-    generates_alias,
-    has_aliases,
-    has_mapping,
-    is_model,
-    is_pydantic,
-    literals_differ,
-    pydantic_fields,
-)
+from ..errors import SchemaMismatchError
+from ._models import Declared, Model
+
+Tags: TypeAlias = dict[str, tuple[Any, ...]]
+"""The values that a class allows in its Literal fields, by their keys."""
+_NO_FIT, _PARTIAL_FIT, _EXACT_FIT = range(3)
 
 
-def check_unions(hint: Any) -> None:
-    """Raises TypeError if a union's value could become another class, or lose its fields."""
-    _Walk().visit(hint, obstacle="", generator=None)
+@dataclasses.dataclass(eq=False)
+class Branch:
+    """A record or an enum, in any format."""
+
+    name: str
+    parts: abc.Mapping[str, abc.Container[Any]]
+    """Its symbols, or its fields. Each field has its default, or else the symbols of its enum."""
 
 
-def _has_alternatives(choices: Choices) -> bool:
-    models = list(filter(is_model, choices))
-    enums = [kind for kind in choices if isinstance(kind, enum.EnumType)]
-    return len(models) + has_mapping(choices) > 1 or len(enums) > 1
+def _letters(name: str) -> str:
+    return "".join(filter(str.isalnum, name)).lower()
 
 
-def _is_guessed(choices: Choices) -> bool:
-    """Says whether pydantic cannot tell the classes apart by their literals."""
-    models = list(filter(is_model, choices))
-    return _has_alternatives(choices) and (len(models) < 2 or not literals_differ(models))
+def _has_name(branch: Branch, name: str) -> bool:
+    return _letters(name) in (_letters(branch.name), _letters(branch.name.rpartition(".")[2]))
 
 
-def _path_starts(kind: Any) -> set[str]:
-    """Returns the keys from which a model's AliasPaths start."""
-    aliases = [field.validation_alias for field in pydantic_fields(kind).values()]
-    return {path.path[0] for alias in aliases for path in getattr(alias, "choices", [alias]) if hasattr(path, "path")}
+def _is_named(kind: Any, branch: Branch) -> bool:
+    names = [str(kind), str(kind).partition("[")[0], kind.title] if isinstance(kind, Model) else [kind.__name__]
+    return any(_has_name(branch, name) for name in names)
 
 
-def _annotations(kind: Any, include_extras: bool = False) -> dict[str, Any]:
-    with contextlib.suppress(Exception):  # only pydantic can resolve the names of a function's local classes
-        return typing.get_type_hints(kind, include_extras=include_extras)
-    return {}
-
-
-def _is_renamed(kind: Any, generator: Any) -> bool:
-    """Says whether a dataclass has aliases. A plain one inherits the alias generator of the model around it."""
-    if not is_model(kind) or is_pydantic(kind):
-        return False
-    if hasattr(kind, "__pydantic_fields__"):
-        return has_aliases(kind)
-    generator = getattr(kind, "__pydantic_config__", {"alias_generator": generator}).get("alias_generator")
-    for name, hint in _annotations(kind, include_extras=True).items():
-        if generates_alias(generator, name):
-            return True
-        settings = (getattr(kind, name, None), *getattr(hint, "__metadata__", ()))
-        if any(getattr(field, "validation_alias", None) not in (None, name) for field in settings):
-            return True
+def _is_tagged(kind: Any, branch: Branch, union: list[Branch]) -> bool:
+    """A tag is a Literal of one string. It is the record's name, or a value that this field has only in that record."""
+    others = [other for other in union if other is not branch]
+    for field in kind.fields if isinstance(kind, Model) else ():
+        match field.declared.literals:
+            case (str(tag),) if _has_name(branch, tag):
+                return True
+            case (str(tag),) if others and tag in branch.parts.get(key := field.written_key or "", ()):
+                if all(other.parts.get(key) and tag not in other.parts[key] for other in others):
+                    return True
     return False
 
 
-class _Walk:
-    def __init__(self) -> None:
-        self._seen: list[tuple[Any, bool, Any]] = []  # an annotation need not be hashable
+def members_of(kind: Any, symbols: abc.Iterable[str]) -> dict[str, Any]:
+    """Returns an enum's member for each of the symbols that has one."""
+    members = {}
+    for symbol in symbols:
+        with contextlib.suppress(ValueError):
+            members[symbol] = kind(symbol)
+    return members
 
-    def visit(self, hint: Any, obstacle: str, generator: Any) -> None:
-        """`obstacle` names what hides this annotation, if anything does."""
-        if (hint, bool(obstacle), generator) in self._seen:
-            return
-        self._seen.append((hint, bool(obstacle), generator))
-        choices = choices_of(hint)
-        if obstacle and _is_guessed(choices):
-            raise TypeError(f"Avro cannot choose among {hint} below {obstacle}: use pydantic models and plain aliases")
-        for kind in choices:
-            if not _is_renamed(kind, generator):
-                self._visit_parts(kind, obstacle, generator)
-            elif _has_alternatives(choices) and not obstacle:
-                raise TypeError(f"the dataclass {kind.__name__} has aliases and is in a union: use a pydantic model")
-            else:
-                self._visit_parts(kind, f"the dataclass {kind.__name__}, which has aliases", generator)
 
-    def _visit_model(self, kind: Any, obstacle: str) -> None:
-        starts, generator = _path_starts(kind), kind.model_config.get("alias_generator")
-        for keys, field in zip(field_keys(kind), kind.model_fields.values()):
-            self.visit(field.annotation, "an AliasPath" if keys & starts else obstacle, generator)
+def _fit(kind: Any, branch: Branch) -> int:
+    found: abc.Mapping[str, Any]
+    if isinstance(kind, Model):
+        found, size = kind.fields_in(branch.parts), len(kind.fields)
+        if any(field.is_required and field not in found.values() for field in kind.fields):
+            return _NO_FIT
+    else:
+        found, size = members_of(kind, branch.parts), len(kind)
+    if len(found) == size == len(branch.parts):
+        return _EXACT_FIT
+    return _PARTIAL_FIT if found else _NO_FIT
 
-    def _visit_parts(self, hint: Any, obstacle: str, generator: Any) -> None:
-        kind = typing.get_origin(hint) or hint
-        if not isinstance(kind, type) or issubclass(kind, enum.Enum):
-            return
-        if is_pydantic(kind):
-            self._visit_model(kind, obstacle)
-            return
-        parts = _annotations(kind)
-        is_collection = issubclass(kind, abc.Iterable) and not parts
-        if not is_collection and not is_model(hint):  # a TypedDict, a NamedTuple or a generic dataclass
-            obstacle = kind.__name__
-        for part in (*typing.get_args(hint), *parts.values()):
-            self.visit(part, obstacle, generator)
+
+def tags_of(models: list[Model], names: abc.Container[str]) -> dict[Model, Tags]:
+    """Returns the Literal fields that tell the classes apart. It is empty unless they tell any two apart."""
+    literals = {
+        model: {
+            key: field.declared.literals for key, field in model.fields_in(names).items() if field.declared.literals
+        }
+        for model in models
+    }
+    differences = [
+        {key for key in first.keys() & second.keys() if set(first[key]).isdisjoint(second[key])}
+        for first, second in itertools.combinations(literals.values(), 2)
+    ]
+    if not differences or not all(differences):
+        return {}
+    keys = set().union(*differences)
+    return {model: {key: tags[key] for key in keys & tags.keys()} for model, tags in literals.items()}
+
+
+def has_tags(value: dict[str, Any], tags: Tags) -> bool:
+    return all(key not in value or value[key] in allowed for key, allowed in tags.items())
+
+
+def unknown_tag(value: dict[str, Any], tags: abc.Iterable[Tags], declared: Declared) -> SchemaMismatchError:
+    found = {key: value[key] for known in tags for key in known if key in value}
+    return SchemaMismatchError(f"{declared.place} is {declared}, which has no class for the tag {found}: add one")
+
+
+def no_class(name: str, declared: Declared) -> str:
+    return f"{declared.place} is {declared}, which needs exactly one class with the name of {name}: add or rename one"
+
+
+def hidden_union(model: Model) -> str | None:
+    """We do not follow an AliasPath, so pydantic would choose among the classes at its end by their fields."""
+    for field in model.fields:
+        for models in (part.models for part in (field.declared, field.declared.items) if field.has_path):
+            if len(models) > 1 and not tags_of(models, {key for m in models for f in m.fields for key in f.read_keys}):
+                return f"{field.declared.place} has an AliasPath and a union: use a nested model"
+    return None
+
+
+class Pairs:
+    """`classes` are models, or else enums. With `may_stay_plain`, a branch needs no class."""
+
+    def __init__(self, classes: list[Any], union: list[Branch], may_stay_plain: bool) -> None:
+        candidates = list(itertools.product(classes, union))
+        pairs = [pair for pair in candidates if _is_named(*pair)]
+        taken = {part for pair in pairs for part in pair}
+        pairs += [pair for pair in candidates if taken.isdisjoint(pair) and _is_tagged(pair[0], pair[1], union)]
+        self._is_by_name = bool(pairs)
+
+        # If fields decided next to names, or between unequal numbers, a new Refund could become a Payment.
+        if not pairs and len(candidates) == 1 and not may_stay_plain:
+            pairs = candidates
+        for least in (_EXACT_FIT, _PARTIAL_FIT):
+            if not pairs and len(classes) == len(union):
+                fitting = [pair for pair in candidates if _fit(*pair) >= least]
+                is_one_to_one = len({part for pair in fitting for part in pair}) == 2 * len(fitting) == 2 * len(union)
+                pairs = fitting if is_one_to_one else []
+
+        # A record that holds the classes' tags may stand for all of them.
+        if not pairs and all(isinstance(kind, Model) for kind in classes):
+            pairs = [(kind, branch) for branch in union for kind in tags_of(classes, branch.parts)]
+        self._pairs = pairs
+
+    def classes_for(self, name: str) -> list[Any]:
+        return [kind for kind, _ in self._best([pair for pair in self._pairs if pair[1].name == name])]
+
+    def names_for(self, kind: Any) -> list[str]:
+        return [branch.name for _, branch in self._best([pair for pair in self._pairs if pair[0] == kind])]
+
+    def _best(self, pairs: list[tuple[Any, Branch]]) -> list[tuple[Any, Branch]]:
+        """Fields decide between equal names, such as v1.Order and v2.Order."""
+        if len(pairs) < 2 or not self._is_by_name:
+            return pairs
+        fits = [_fit(*pair) for pair in pairs]
+        return [pair for pair, fit in zip(pairs, fits) if fit == max(fits)]

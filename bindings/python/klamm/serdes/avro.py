@@ -1,16 +1,16 @@
 """Avro with a Schema Registry. It needs the extra klamm[avro]."""
-import dataclasses
 import json
 from typing import Any, TypeVar, overload
 
 from .._types import Config
+from ..errors import SchemaMismatchError
 from ._avro_reader import Decoder
 from ._avro_schema import AvroSchema, full_name
 from ._avro_writer import encoder
-from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
-from ._models import Loader, choices_of
+from ._base import FromDict, Read, SchemaDeserializer, SchemaSerializer, ToDict, Write, parsing_schema
+from ._loader import Loader
+from ._models import declared_by
 from ._registry import AnySchema, Call, RegisteredSchema, Schema, SchemaRegistry, as_schema
-from ._unions import check_unions
 
 __all__ = ["AvroDeserializer", "AvroSerializer"]
 _T = TypeVar("_T")
@@ -23,20 +23,12 @@ def _checked(schema: AnySchema | None) -> Schema | None:
     return own
 
 
-def _check_fields(root: Any, into: Any) -> None:
-    """Refuses a class that no record of the reader's schema can fill."""
-    if isinstance(root, dict) and "fields" in root:
-        names = {field["name"] for field in root["fields"]}
-        for field in dataclasses.fields(into):
-            if field.init and field.default is field.default_factory and field.name not in names:  # both are MISSING
-                raise TypeError(f"the schema has no field {field.name!r}: add it, or give it a default in the class")
-
-
 class AvroSerializer(SchemaSerializer):
     """Writes dicts, dataclasses and pydantic models as Avro, like Java's KafkaAvroSerializer.
 
     schema: as JSON text, as a dict, or as a Schema with references. With use.latest.version or use.schema.id, values
         are converted from it to the registry's schema. Omit it there to write with the registry's schema directly.
+    to_dict: takes a value and its SerializationContext, and returns what to write instead.
     config: replaces serializer keys of the registry's configuration.
 
     The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and ConfigError.
@@ -44,12 +36,19 @@ class AvroSerializer(SchemaSerializer):
 
     _type = "AVRO"
 
-    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, config: Config | None = None):
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        schema: AnySchema | None = None,
+        to_dict: ToDict | None = None,
+        *,
+        config: Config | None = None,
+    ):
         own, name = _checked(schema), ""
         with parsing_schema():
             if own and isinstance(root := json.loads(own.text), dict) and "name" in root:
                 name = full_name(root)
-        super().__init__(registry, own, name, config)
+        super().__init__(registry, own, name, config, to_dict)
 
     def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
         target = AvroSchema(chosen.schema, call.imports(chosen.schema, chosen.subject))
@@ -67,9 +66,10 @@ class AvroDeserializer(SchemaDeserializer[_T]):
 
     schema: the reader's schema, to which each value is converted. By default, values have their writer's schema.
     into: a dataclass, a pydantic model, or a union of those with the records' names. By default, records are dicts.
+    from_dict: instead of `into`, takes a dict and its SerializationContext, and returns the value.
 
     The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and TypeError if `into` has an
-    unsupported annotation.
+    unsupported annotation. That is a SchemaMismatchError if `into` cannot hold the records of `schema`.
     """
 
     _type = "AVRO"
@@ -84,15 +84,28 @@ class AvroDeserializer(SchemaDeserializer[_T]):
     ):
         ...
 
-    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None):
-        super().__init__(registry)
-        self._schema, self._load, self._choices = _checked(schema), Loader(into).load, choices_of(into)
-        check_unions(into)
-        if self._schema and dataclasses.is_dataclass(into) and not hasattr(into, "__pydantic_fields__"):
-            _check_fields(json.loads(self._schema.text), into)
+    @overload
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, from_dict: FromDict[_T] = ...):
+        ...
+
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        schema: AnySchema | None = None,
+        from_dict: FromDict[_T] | None = None,
+        *,
+        into: object = None,
+    ):
+        super().__init__(registry, into, from_dict)
+        self._schema, self._declared = _checked(schema), declared_by(into)
+        self._load = Loader().compile(self._declared)
+        if self._schema and into is not None and not self._schema.references:
+            own = AvroSchema(self._schema, [])
+            if mismatches := Decoder(own, own, self._declared).mismatches:
+                raise SchemaMismatchError(mismatches[0])
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         written = AvroSchema(writer.schema, call.imports(writer.schema, writer.subject))
         reader = AvroSchema(self._schema, call.imports(self._schema)) if self._schema else written
-        decode, load = Decoder(written, reader, self._choices).decode, self._load
+        decode, load = Decoder(written, reader, self._declared).decode, self._load
         return lambda data, header: load(decode(data))

@@ -1,72 +1,40 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
 import codecs
 import contextlib
-import datetime
-import decimal
 import enum
 import functools
-import inspect
 import json
 import math
-import re
-import sys
-import uuid
+from collections.abc import Callable
 from typing import Any, NoReturn, TypeVar, Union, overload
 
 from .._types import Config
-from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
+from ..errors import SchemaMismatchError
+from ._base import FromDict, Read, SchemaDeserializer, SchemaSerializer, ToDict, Write, parsing_schema
 from ._json_validator import Validator
-from ._models import (
-    Convert,
-    Loader,
-    LongNumber,
-    Mismatch,
-    fields_of,
-    is_pydantic,
-    is_union,
-    types_for_title,
-    unique_dict,
-)
+from ._loader import Loader, LongNumber
+from ._models import Declared, declared_by, dumper_for, is_list, is_model, is_pydantic, items_of, model_of, text_of
 from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, SchemaRegistry, as_schema
+from ._unions import Branch, Pairs, no_class
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
 _T = TypeVar("_T")
-_CONVERTED_KEY = re.compile(r'"(?:-?[0-9][0-9.e+-]*|true|false|null)":')
+_TYPES = {dict: "object", list: "array", str: "string", int: "integer", float: "number", bool: "boolean"}
 
 
 def _plain(value: Any) -> Any:
-    if isinstance(value, enum.Enum):
-        return value.value
-    if isinstance(value, (datetime.date, datetime.time)):
-        return value.isoformat()
-    if isinstance(value, (uuid.UUID, decimal.Decimal)):
-        return str(value)
-    if isinstance(value, (set, frozenset)):
-        return list(value)
-    return _dump_model(value) if is_pydantic(value) else fields_of(value)
-
-
-def _dump_model(model: Any) -> Any:
-    model = getattr(model.model_dump, "__self__", model)  # unwraps a proxy
-    kind: Any = type(model)
-    return _dumper(kind, getattr(kind, "__pydantic_serializer__", None))(model)
-
-
-@functools.lru_cache(1024)
-def _dumper(kind: Any, serializer: object) -> Convert:
-    """Returns a dump function that keeps NaN for the encoder to refuse. In an Any field, model_dump() makes it None.
-
-    The serializer is part of the cache's key, because model_rebuild() replaces it.
-    """
-    pydantic = sys.modules.get("pydantic")
-    if not pydantic or any(
-        inspect.getattr_static(kind, name, None) is not vars(pydantic.BaseModel).get(name)
-        for name in ("model_dump", "__get_pydantic_core_schema__")
-    ):
-        return functools.partial(fields_of, mode="json")
-    config = {"ser_json_inf_nan": "constants"} | kind.model_config
-    adapter = pydantic.TypeAdapter(kind | None, config=config)  # it takes no config for a bare model
-    return functools.partial(adapter.dump_python, mode="json", by_alias=True)
+    """Returns a substitute for a value that the json module does not know."""
+    kind = value.__class__
+    if not is_model(kind):
+        if isinstance(value, enum.Enum):
+            return value.value
+        if hasattr(value, "dtype") and not value.shape:  # NumPy's numbers and booleans
+            return value.item()
+        if is_list(kind):
+            return items_of(value)
+        if text := text_of(value):
+            return text
+    return dumper_for(kind, "json")(value)
 
 
 def _parse_float(text: str) -> float:
@@ -82,30 +50,54 @@ def _parse_exactly(text: str) -> float:
     return LongNumber(text) if may_lose_digits else number
 
 
-_to_text = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
-_check_keys = json.JSONDecoder(object_pairs_hook=unique_dict).decode
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
 _decode = json.JSONDecoder(parse_float=_parse_float).decode  # takes NaN, which confluent-kafka writes
 _decode_exactly = json.JSONDecoder(parse_float=_parse_exactly).decode
 
 
-def _encode(value: Any) -> str:
-    text = _to_text(value)
-    if _CONVERTED_KEY.search(text):  # 1 and "1" are the same key in JSON
-        _check_keys(text)
-    return text
+def _describes_one_class(schema: Any) -> bool:
+    return isinstance(schema, dict) and "properties" in schema and not schema.keys() & {"oneOf", "anyOf", "if"}
 
 
-def _title_of_class(schema: Schema) -> str | None:
-    """Returns the title of a schema that describes one class of objects."""
-    with contextlib.suppress(ValueError, RecursionError):  # reading needs no valid schema
-        root = json.loads(schema.text)
-        if isinstance(root, dict) and "properties" in root and not root.keys() & {"oneOf", "anyOf", "if"}:
-            return title if isinstance(title := root.get("title"), str) else None
-    return None
+def _resolved(schema: Any, root: Any) -> Any:
+    """Follows a reference within the document, and looks into a type that may also be null."""
+    with contextlib.suppress(LookupError, TypeError, ValueError, AttributeError):
+        if parts := schema.get("anyOf") or schema.get("oneOf"):
+            (schema,) = (part for part in parts if part.get("type") != "null")
+        if schema["$ref"].startswith("#"):
+            return functools.reduce(dict.__getitem__, schema["$ref"].split("/")[1:], root)
+    return schema
 
 
-def _refuse(title: str, *_: object) -> NoReturn:
-    raise Mismatch(f"the schema {title} needs exactly one class of that name")
+def _mismatch(value: Any, declared: Declared, schema: Any, root: Any) -> str | None:
+    """Explains a failure if its cause is in the schema, and not in the value."""
+    schema = _resolved(schema, root)
+    if value is None or not isinstance(schema, dict):
+        return None
+    if schema.get("type") == _TYPES[type(value)] and not declared.takes(type(value)):
+        return f"{declared.place} is {declared}, but the schema has {schema['type']}: change the annotation"
+
+    parts = [(item, declared.items, schema.get("items")) for item in value] if type(value) is list else []
+    if type(value) is dict and len(declared.models) == 1 and _describes_one_class(schema) and "allOf" not in schema:
+        model, known = declared.models[0], schema["properties"]
+        if known and (reason := model.missing({*known, *value}) or model.forbidden(value.keys() & known)):
+            return reason
+        fields = [(key, field) for field in model.fields for key in field.read_keys if not field.has_path]
+        parts = [(value[key], field.declared, known.get(key)) for key, field in fields if key in value]
+    return next(filter(None, (_mismatch(*part, root) for part in parts)), None)
+
+
+def _refuse(reason: str, *_: object) -> NoReturn:
+    raise SchemaMismatchError(reason)
+
+
+def _parser(declared: Declared) -> Callable[[bytes], Any]:
+    if len(declared.members) == 1 and is_pydantic(hint := declared.members[0]):  # faster than parsing it twice
+        return model_of(hint, declared.context).validator(is_json=True)
+    loader = Loader(is_json=True)
+    load = loader.compile(declared)
+    decode = _decode_exactly if loader.needs_digits else _decode
+    return lambda data: load(decode(data.decode()))
 
 
 def _validator(schema: Schema, imports: Imports) -> Validator:
@@ -118,6 +110,7 @@ class JsonSerializer(SchemaSerializer):
 
     schema: as JSON text, as a dict, or as a Schema with references. It is optional with use.latest.version or
         use.schema.id. Values are validated only with json.fail.invalid.schema.
+    to_dict: takes a value and its SerializationContext, and returns what to write instead.
     config: replaces serializer keys of the registry's configuration.
 
     The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and ConfigError.
@@ -125,11 +118,18 @@ class JsonSerializer(SchemaSerializer):
 
     _type = "JSON"
 
-    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, config: Config | None = None):
+    def __init__(
+        self,
+        registry: SchemaRegistry,
+        schema: AnySchema | None = None,
+        to_dict: ToDict | None = None,
+        *,
+        config: Config | None = None,
+    ):
         own = None if schema is None else as_schema(schema, "JSON")
         with parsing_schema():
             root = own and json.loads(own.text)
-        super().__init__(registry, own, root.get("title", "") if isinstance(root, dict) else "", config)
+        super().__init__(registry, own, root.get("title", "") if isinstance(root, dict) else "", config, to_dict)
         if own and not own.references and self._settings["json.fail.invalid.schema"]:
             _validator(own, [])
 
@@ -150,6 +150,7 @@ class JsonDeserializer(SchemaDeserializer[_T]):
     """Reads JSON, like Java's KafkaJsonSchemaDeserializer. It does not validate values against their schema.
 
     into: a dataclass, a pydantic model, or a union of those with the schemas' titles. By default, objects are dicts.
+    from_dict: instead of `into`, takes a dict and its SerializationContext, and returns the value.
 
     The constructor sends nothing. It raises TypeError if `into` has an unsupported annotation.
     """
@@ -164,18 +165,36 @@ class JsonDeserializer(SchemaDeserializer[_T]):
     def __init__(self: "JsonDeserializer[Any]", registry: SchemaRegistry, *, into: object = None):
         ...
 
-    def __init__(self, registry: SchemaRegistry, *, into: Any = None):
-        super().__init__(registry)
-        self._into, self._loader = into, Loader(into, is_json=True)
+    @overload
+    def __init__(self, registry: SchemaRegistry, *, from_dict: FromDict[_T]):
+        ...
+
+    def __init__(self, registry: SchemaRegistry, *, into: Any = None, from_dict: FromDict[_T] | None = None):
+        super().__init__(registry, into, from_dict)
+        self._declared = declared_by(into)
+        self._parse = _parser(self._declared)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
-        if is_pydantic(self._into):
-            return lambda data, header: self._into.model_validate_json(data.removeprefix(codecs.BOM_UTF8))
-        loader = self._loader
-        if is_union(self._into) and (title := _title_of_class(writer.schema)):
-            types = types_for_title(self._into, title)
-            if types in ([], [type(None)]):
-                return functools.partial(_refuse, title)
-            loader = Loader(Union[tuple(types)], is_json=True)
-        load, decode = loader.load, _decode_exactly if loader.needs_digits else _decode
-        return lambda data, header: load(decode(data.removeprefix(codecs.BOM_UTF8).decode()))
+        root, declared, parse = None, self._declared, self._parse
+        with contextlib.suppress(ValueError, RecursionError):  # reading needs no valid schema
+            root = json.loads(writer.schema.text)
+
+        is_union = len(declared.models) > 1 and declared.types == declared.members  # a RootModel chooses by itself
+        if is_union and root and _describes_one_class(root) and isinstance(title := root.get("title"), str):
+            branch = Branch(title, dict.fromkeys(root["properties"], ()))
+            hints = [model.hint for model in Pairs(declared.models, [branch], True).classes_for(title)]
+            if not hints and not declared.mappings:
+                return functools.partial(_refuse, no_class(title, declared))
+            declared = declared_by(Union[tuple(hints or declared.mappings)])
+            parse = _parser(declared)
+
+        def read(data: bytes, header: bytes | None) -> Any:
+            data = data.removeprefix(codecs.BOM_UTF8)
+            try:
+                return parse(data)
+            except (ValueError, TypeError) as error:
+                if reason := _mismatch(_decode(data.decode()), declared, root, root):
+                    raise SchemaMismatchError(reason) from error
+                raise
+
+        return read

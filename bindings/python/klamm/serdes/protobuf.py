@@ -1,26 +1,22 @@
 """Protobuf with a Schema Registry. It needs the extra klamm[protobuf]."""
 import base64
 import dataclasses
-import datetime
 import re
-from collections.abc import Iterator, Mapping, MutableSequence
-from types import NoneType
-from typing import Any, TypeAlias, TypeVar, overload
+from collections.abc import Iterator
+from typing import Any, TypeAlias, TypeVar
 
 from .._driver import log
 from .._types import Config
 from ..errors import SerializationError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long, write_long
-from ._models import Choices, Loader, choices_of, field_choices, field_keys, fields_of, is_model, item_choices
-from ._protobuf_writer import fill, is_wrapper
 from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 
 with needs_extra("protobuf"):
-    from google.protobuf import descriptor_pb2, json_format
+    from google.protobuf import descriptor_pb2
     from google.protobuf.message import Message
 
 __all__ = ["ProtobufDeserializer", "ProtobufSerializer"]
-_T = TypeVar("_T")
+_T = TypeVar("_T", bound=Message)
 _Path: TypeAlias = tuple[int, ...]
 _BUILT_IN = ("google/protobuf/", "google/type/", "confluent/")
 _MAX_NESTING = 100
@@ -93,44 +89,6 @@ def _decode_path(data: bytes) -> tuple[_Path, int]:
     raise ValueError("the Protobuf message indexes are invalid")
 
 
-def _from_message(message: Any, choices: Choices) -> Any:
-    """Unlike MessageToDict(), keeps 64-bit numbers and bytes as they are."""
-    match message.DESCRIPTOR.full_name:
-        case "google.protobuf.Timestamp":
-            return message.ToDatetime(datetime.UTC)
-        case "google.protobuf.Duration":
-            return message.ToTimedelta()
-        case "google.protobuf.Struct":
-            return json_format.MessageToDict(message)
-    if is_wrapper(message.DESCRIPTOR) and any(kind in (bool, int, float, str, bytes) for kind in choices):
-        return message.value
-    kind = next(filter(is_model, choices), None)
-    hints, fields = field_choices(kind) if kind else {}, {}
-    for field in message.DESCRIPTOR.fields:
-        allowed = hints.get(field.name, ())
-        if not field.has_presence or message.HasField(field.name):
-            fields[field.name] = _from_field(field, getattr(message, field.name), allowed)
-        elif not allowed or NoneType in allowed or Any in allowed or object in allowed:  # or else the class's default
-            fields[field.name] = None
-    for keys in field_keys(kind) if kind else ():  # pydantic takes the first alias that it finds, even with None
-        if len(keys & fields.keys()) > 1 and any(fields.get(key) is not None for key in keys):
-            fields = {key: value for key, value in fields.items() if value is not None or key not in keys}
-    return fields
-
-
-def _from_field(field: Any, value: Any, choices: Choices) -> Any:
-    if isinstance(value, Message):
-        return _from_message(value, choices)
-    if isinstance(value, Mapping):
-        field, choices = field.message_type.fields_by_name["value"], item_choices(choices, of_map=True)
-        return {key: _from_field(field, value[key], choices) for key in value}
-    if isinstance(value, MutableSequence):
-        choices = item_choices(choices, of_map=False) if field.message_type else ()
-        return [_from_field(field, item, choices) for item in value]
-    symbol = field.enum_type and field.enum_type.values_by_number.get(value)
-    return symbol.name if symbol else value
-
-
 def _checked(message_type: Any) -> Any:
     if not isinstance(message_type, type) or not issubclass(message_type, Message):
         raise TypeError("message_type must be a class that protoc has generated")
@@ -142,7 +100,7 @@ def _schema_of(file: Any) -> Schema:
 
 
 class ProtobufSerializer(SchemaSerializer):
-    """Writes messages, or dicts, dataclasses and pydantic models with their fields, like KafkaProtobufSerializer.
+    """Writes messages, like Java's KafkaProtobufSerializer.
 
     message_type: a class from protoc. Its file is the schema. Each import becomes a reference with its path as the
         subject, except those in google/protobuf, google/type and confluent.
@@ -155,7 +113,8 @@ class ProtobufSerializer(SchemaSerializer):
 
     def __init__(self, registry: SchemaRegistry, message_type: type[Message], *, config: Config | None = None):
         self._class = _checked(message_type)
-        super().__init__(registry, _schema_of(self._class.DESCRIPTOR.file), self._class.DESCRIPTOR.full_name, config)
+        descriptor = self._class.DESCRIPTOR
+        super().__init__(registry, _schema_of(descriptor.file), descriptor.full_name, config)
 
     def _own_schema(self, call: Call) -> Schema:
         versions: dict[str, int] = {}
@@ -188,12 +147,9 @@ class ProtobufSerializer(SchemaSerializer):
         return _encode_path(path), self._write
 
     def _write(self, value: Any) -> bytes:
-        if not isinstance(value, Message):
-            message = self._class()
-            fill(message, fields_of(value))
-            return bytes(message.SerializeToString())
         if type(value) is not self._class:
-            raise TypeError(f"expected {self._name}, but got {value.DESCRIPTOR.full_name}")
+            found = value.DESCRIPTOR.full_name if isinstance(value, Message) else type(value).__name__
+            raise TypeError(f"expected the message {self._name}, but got {found}")
         return bytes(value.SerializeToString())
 
 
@@ -202,25 +158,15 @@ class ProtobufDeserializer(SchemaDeserializer[_T]):
 
     message_type: a class from protoc. A record of another message is bad, if its schema also has this one. Otherwise
         the deserializer assumes that the type was renamed, and logs a warning.
-    into: dict, a dataclass or a pydantic model. By default, it returns the message.
 
-    The constructor sends nothing. It raises TypeError if `into` has an unsupported annotation.
+    The constructor sends nothing.
     """
 
     _type = "PROTOBUF"
 
-    @overload
     def __init__(self, registry: SchemaRegistry, message_type: type[_T]):
-        ...
-
-    @overload
-    def __init__(self, registry: SchemaRegistry, message_type: type[Message], *, into: type[_T]):
-        ...
-
-    def __init__(self, registry: SchemaRegistry, message_type: object, *, into: object = None):
         super().__init__(registry)
-        self._class, self._load = _checked(message_type), None if into is None else Loader(into).load
-        self._choices = choices_of(into)
+        self._class = _checked(message_type)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         name, messages = self._class.DESCRIPTOR.full_name, _messages(writer.schema.text)
@@ -240,6 +186,6 @@ class ProtobufDeserializer(SchemaDeserializer[_T]):
             message = self._class.FromString(data[end:] if header is None else data)
             if not message.IsInitialized():
                 raise ValueError(f"required fields are missing: {', '.join(message.FindInitializationErrors())}")
-            return self._load(_from_message(message, self._choices)) if self._load else message
+            return message
 
         return read

@@ -200,10 +200,9 @@ def test_a_signal_handler_on_the_polling_thread_can_wait_for_the_others(kafka):
 def test_deserializers_take_freezeguns_classes_for_the_real_ones(kafka):
     text = """
         import datetime, freezegun, klamm.testing
-        from google.protobuf.timestamp_pb2 import Timestamp
 
         def check(registry):
-            from klamm.serdes import avro, json, protobuf
+            from klamm.serdes import avro, json
             at = datetime.datetime(2026, 1, 31, tzinfo=datetime.UTC)
             date, time = {'type': 'int', 'logicalType': 'date'}, {'type': 'long', 'logicalType': 'timestamp-millis'}
             for topic, writer, reader, value, wanted in [
@@ -213,9 +212,6 @@ def test_deserializers_take_freezeguns_classes_for_the_real_ones(kafka):
                  avro.AvroDeserializer(registry, into=int | datetime.datetime), at, at),
                 ('json', json.JsonSerializer(registry, {}),
                  json.JsonDeserializer(registry, into=datetime.datetime), at, at),
-                ('protobuf', protobuf.ProtobufSerializer(registry, Timestamp),
-                 protobuf.ProtobufDeserializer(registry, Timestamp, into=datetime.datetime),
-                 Timestamp(seconds=int(at.timestamp())), at),
             ]:
                 context = klamm.SerializationContext(topic)
                 assert reader.deserialize(writer.serialize(value, context), context) == wanted, topic

@@ -1,11 +1,11 @@
 """The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
 import collections
-import contextlib
 import dataclasses
 import enum
 import io
 import json
 import math
+import random
 import re
 import runpy
 import select
@@ -14,13 +14,13 @@ import subprocess
 import sys
 import threading
 import uuid
-import weakref
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
-from typing import Annotated, Any, Generic, Literal, TypeVar
+from typing import Annotated, Any, Generic, Literal, TypeVar, Union
 
 import fastavro
+import numpy
 import pydantic
 import pytest
 from google.protobuf import descriptor_pb2, message_factory
@@ -70,32 +70,28 @@ ORDER = record(
 )
 ORDER["fields"].append({"name": "extras", "type": {"type": "map", "values": "Line"}})
 PROTO = """syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto";
-import "google/protobuf/wrappers.proto"; import "google/protobuf/struct.proto";
-import "google/protobuf/duration.proto";
 enum Size { S = 0; L = 1; }  // message Comment {
 message Other { string id = 1 [json_name = "}"]; }
 message Order {
   map<string, Line> extras = 7;
   message Line { Size size = 1; string price = 2; }
   string id = 1; google.protobuf.Timestamp at = 2; repeated Line lines = 3; Line gift = 4;
-  optional string note = 5; int64 count = 6;
-}
-message Note { google.protobuf.StringValue text = 1; repeated google.protobuf.Int64Value counts = 2; }
-message Payment {
-  oneof method { string card = 1; string iban = 2; Other other = 3; }
-  repeated Payment parts = 4; map<string, Payment> named = 5; repeated string tags = 6; repeated int32 codes = 7;
-  float rate = 8; double total = 9; bool paid = 10; google.protobuf.FloatValue fee = 11;
-  google.protobuf.Struct extra = 12; google.protobuf.Duration delay = 13; google.protobuf.Timestamp at = 14;
 }"""
 VALIDATING = {"json.fail.invalid.schema": True}
 LATEST = {"use.latest.version": True}
 CAMEL = pydantic.ConfigDict(alias_generator=to_camel)
+T = TypeVar("T")
 
 
 @pytest.fixture(scope="module")
-def registry():
+def cluster():
     with klamm.testing.Cluster(registry=True) as cluster:
-        yield SchemaRegistry({"schema.registry.url": cluster.registry_url, "schema.registry.timeout.ms": 100_000})
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def registry(cluster):
+    return SchemaRegistry({"schema.registry.url": cluster.registry_url, "schema.registry.timeout.ms": 100_000})
 
 
 @pytest.fixture
@@ -128,14 +124,13 @@ def messages(tmp_path_factory):
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
-@pytest.mark.parametrize("kind", ["avro", "protobuf", "json"])
-def test_a_nested_model_comes_back_equal(registry, carry, messages, kind, style):
+@pytest.mark.parametrize("kind", ["avro", "json"])
+def test_a_nested_model_comes_back_equal(registry, carry, kind, style):
     Line = model(style, "Line", size=Size, price=Decimal)
     hints = dict(id=uuid.UUID, at=datetime, lines=list[Line], gift=Line | None, note=str | None, count=int)
-    Order, message = model(style, "Order", **hints, extras=dict[str, Line]), messages["shop.Order"]
+    Order = model(style, "Order", **hints, extras=dict[str, Line])
     writer, reader = {
         "avro": (AvroSerializer(registry, ORDER), AvroDeserializer(registry, into=Order)),
-        "protobuf": (ProtobufSerializer(registry, message), ProtobufDeserializer(registry, message, into=Order)),
         "json": (JsonSerializer(registry, {"type": "object"}), JsonDeserializer(registry, into=Order)),
     }[kind]
     line, at = Line(size=Size.LARGE, price=Decimal("-4.50")), datetime(2026, 5, 1, 8, 0, 0, 123000, UTC)
@@ -152,9 +147,10 @@ def test_records_with_equal_fields_keep_their_type(registry, carry, style):
     writer, reader = AvroSerializer(registry, schema), AvroDeserializer(registry, into=Log)
     log = Log(events=[Lost(id=1), Paid(id=2)])
     assert carry(writer, log, reader) == log
-    for event, reason in (({"id": 1}, "fits a.Paid and a.Lost"), (("a.Sent", {"id": 1}), "a.Sent needs exactly one")):
-        with pytest.raises(errors.SerializationError, match=reason):
-            carry(writer, {"events": [event]}, reader)
+    with pytest.raises(errors.SerializationError, match="fits a.Paid and a.Lost"):
+        carry(writer, {"events": [{"id": 1}]}, reader)
+    with pytest.raises(errors.SchemaMismatchError, match="exactly one class with the name of a.Sent"):
+        carry(writer, {"events": [("a.Sent", {"id": 1})]}, reader)
     writer = AvroSerializer(registry, record("a.Lost", id="int"), config={"value.subject.name.strategy": "record"})
     assert carry(writer, {"id": 3}, AvroDeserializer(registry, into=Paid | Lost)) == Lost(id=3)
     assert registry.get_latest_schema_metadata("a.Lost").version == 1
@@ -165,14 +161,36 @@ def test_records_with_equal_fields_keep_their_type(registry, carry, style):
     [("int", 2**31), ("long", 1.7), ("long", True), ("boolean", "false"), (array("string"), "abc"), (UUID, "abc")]
     + [(CLOCK, time(1, tzinfo=UTC)), (array("int"), 20 * [1] + [2**31]), (array("long"), 20 * [1] + [1.7])]
     + [([record("Paid", id="int"), record("Sent")], model("dataclass", "Lost", id=int)(1))]
-    + [(TIME, datetime(2026, 1, 1, 0, 0, 0, 1, UTC)), (CLOCK, time(0, 0, 0, 1)), (DURATION, timedelta(microseconds=1))]
-    + [(FIXED_MONEY, Decimal("-30000000.00")), (MONEY, Decimal("3e7")), (MONEY, Decimal("NaN")), (UUID, "+" + 31 * "1")]
-    + [(["long", "double"], 2**64 + 1), ("float", 1e-60)]
+    + [(FIXED_MONEY, Decimal("-30000000.00")), (MONEY, Decimal("3e7")), (MONEY, Decimal("NaN"))]
+    + [("float", 1e60), (MONEY, Decimal("0.001")), (array("float"), numpy.array([1e60])), ("long", numpy.True_)]
     + [(TIME, datetime(2026, 1, 1)), (record("In", note=(["null", "string"], None)), {"ntoe": "x"})],
 )
-def test_avro_refuses_a_value_that_fastavro_would_change(registry, context, kind, value):
+def test_avro_names_the_field_whose_value_does_not_fit(registry, context, kind, value):
     with pytest.raises(errors.SerializationError, match="cannot encode the value: field: "):
         AvroSerializer(registry, record("R", field=kind)).serialize({"field": value}, context)
+
+
+@pytest.mark.parametrize(
+    "kind, value, stored",
+    [
+        (TIME, datetime(2026, 5, 4, 3, 2, 1, 123999, UTC), datetime(2026, 5, 4, 3, 2, 1, 123000, UTC)),
+        (TIME, datetime(1960, 5, 4, 3, 2, 1, 123999, UTC), datetime(1960, 5, 4, 3, 2, 1, 123000, UTC)),
+        (CLOCK, time(3, 2, 1, 123999), time(3, 2, 1, 123000)),
+        ("float", 1e-50, 0.0),
+        ("float", 20000001, 20000000.0),
+        (["null", "double"], Decimal("0.1"), 0.1),
+        (["null", "long"], 2.0, 2),
+        (array("float"), numpy.array([0.5, 0.25], "float32"), [0.5, 0.25]),
+        (["null", array(array("long"))], numpy.array([[1], [2]]), [[1], [2]]),
+        ("boolean", numpy.float32(0.5) > 0.3, True),
+        (["null", "boolean"], numpy.False_, False),
+        (array("int"), range(2), [0, 1]),
+    ],
+    ids=str,
+)
+def test_avro_stores_a_value_as_confluent_kafka_does(registry, carry, kind, value, stored):
+    found = carry(AvroSerializer(registry, record("R", a=kind)), {"a": value}, AvroDeserializer(registry))
+    assert repr(found["a"]) == repr(stored)
 
 
 @pytest.mark.parametrize(
@@ -186,8 +204,8 @@ def test_the_applications_avro_schema_needs_valid_defaults_and_symbols(registry,
 
 def test_a_union_says_why_its_matching_type_refuses_a_value(registry, context):
     writer = AvroSerializer(registry, json.dumps(["null", "string", DATE, TIME]))
-    with pytest.raises(errors.SerializationError, match="more precise than timestamp-millis: round it"):
-        writer.serialize(datetime(2026, 1, 31, microsecond=1, tzinfo=UTC), context)
+    with pytest.raises(errors.SerializationError, match="time zone"):
+        writer.serialize(datetime(2026, 1, 31), context)
 
 
 def doubling(levels):
@@ -306,9 +324,9 @@ def test_enums_with_equal_symbols_keep_their_type(registry, carry, style, base):
     for value in (Shoe.SMALL, Shirt.SMALL, "S"):
         assert repr(carry(writer, Row(a=value), reader).a) == repr(value)
     assert carry(writer, {"a": ("Shoe", "L")}, reader).a == "L"
-    for value, reason in ((Hat.SMALL, "fits a.Shirt and Shoe"), (Shoe.SMALL, "Shoe needs exactly one")):
-        with pytest.raises(errors.SerializationError, match=reason):
-            carry(writer, {"a": value}, AvroDeserializer(registry, into=model(style, "Row", a=Shirt)))
+    assert repr(carry(writer, {"a": Hat.SMALL}, reader).a) == "'S'"
+    with pytest.raises(errors.SchemaMismatchError, match="Row.a has no value for the symbol S of Shoe"):
+        carry(writer, {"a": Shoe.SMALL}, AvroDeserializer(registry, into=model(style, "Row", a=Shirt)))
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
@@ -324,15 +342,6 @@ def test_a_map_and_a_record_keep_their_type(registry, carry, style, mapping):
     for branch in (("map", {"city": "Ulm", "zip": "1"}), ("map", {"city": "Ulm"}), ("Home", Home(city="Ulm"))):
         found = carry(writer, {"a": branch}, reader).a
         assert found == branch[1] and type(found) in (dict, Home)
-
-
-def test_one_class_may_hold_the_symbols_of_two_enums(registry, carry):
-    def writer(*symbols):
-        return AvroSerializer(registry, [SIZE | {"symbols": ["S"]}, SIZE | {"name": "More", "symbols": list(symbols)}])
-
-    assert carry(writer("L"), Size.LARGE, AvroDeserializer(registry, into=Size)) is Size.LARGE
-    with pytest.raises(errors.SerializationError, match="not a valid Size"):
-        carry(writer("L", "R"), Size.LARGE, AvroDeserializer(registry))
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
@@ -355,9 +364,9 @@ def test_a_shared_literal_does_not_choose_a_class(registry):
 
     Paid = model("dataclass", "Paid", unit=Literal["EUR", "USD"], amount=int)
     Lost = model("dataclass", "Lost", unit=Literal["EUR"])
-    with pytest.raises(errors.SerializationError, match="Sent needs exactly one"):
+    with pytest.raises(errors.SchemaMismatchError, match="the name of Sent"):
         read(JsonSerializer(registry, {"title": "Sent", "properties": {}}), JsonDeserializer)
-    with pytest.raises(errors.SerializationError, match="Sent needs exactly one"):
+    with pytest.raises(errors.SchemaMismatchError, match="the name of Sent"):
         read(AvroSerializer(registry, record("Sent", unit="string")), AvroDeserializer)
     Paid = model("dataclass", "Paid", unit=Literal["EUR"])
     assert read(JsonSerializer(registry, {"title": "Lost", "properties": {}}), JsonDeserializer) == Lost("EUR")
@@ -372,51 +381,21 @@ def test_a_pydantic_subclass_that_names_a_record_keeps_its_fields_or_is_refused(
 
     Event = model("pydantic", "Event", id=int)
     Paid = pydantic.create_model("Paid", __base__=Event, amount=int)
-    paid, hide = Paid(id=1, amount=5), pydantic.PlainSerializer(lambda event: {"id": event.id})
+    paid = Paid(id=1, amount=5)
     union = [record("Paid", id="int", amount=("int", 0)), record("Event", id="int")]
     writer = AvroSerializer(registry, record("Log", events=array(union), last="Event"))
     assert write(pydantic.SerializeAsAny[Event]) == {"events": [{"id": 1, "amount": 5}], "last": {"id": 1}}
-    assert write(Annotated[Paid, hide])["events"] == [{"id": 1, "amount": 0}]
-    for item in (Annotated[Event, hide], Event):
-        with pytest.raises(errors.SerializationError, match="Paid.amount.*SerializeAsAny"):
-            write(item)
-
-
-@pytest.mark.parametrize("field", [pydantic.Field("", alias="id"), pydantic.Field("", exclude=True)])
-def test_a_pydantic_dataclass_whose_aliases_or_exclusions_would_be_ignored_is_refused(registry, context, field):
-    Row = pydantic.dataclasses.dataclass(dataclasses.make_dataclass("Row", [("number", str, field)]))
-    with pytest.raises(errors.SerializationError, match="use a pydantic model"):
-        JsonSerializer(registry, {}).serialize(Row(), context)
-    with pytest.raises(TypeError, match="Row has aliases") if field.alias else contextlib.nullcontext():
-        JsonDeserializer(registry, into=list[Row])
-
-
-def test_a_forward_reference_does_not_hide_an_alias_from_a_deserializer(registry, monkeypatch):
-    @pydantic.dataclasses.dataclass
-    class Row:
-        change: "Annotated[Change, pydantic.Field(alias='lastChange')]" = None  # noqa: F821
-
-    class Body(pydantic.BaseModel):
-        change: "Annotated[Change, pydantic.Field(validation_alias=pydantic.AliasPath('changes', 0))]"  # noqa: F821
-
-    monkeypatch.setitem(globals(), "Change", model("pydantic", "Paid", id=int) | model("pydantic", "Lost", id=int))
-    with pytest.raises(TypeError, match="Row has aliases"):
-        JsonDeserializer(registry, into=Row)
-    with pytest.raises(TypeError, match="below an AliasPath"):
-        AvroDeserializer(registry, into=model("pydantic", "Event", body=Body))
+    with pytest.raises(errors.SerializationError, match="Paid.amount.*SerializeAsAny"):
+        write(Event)
 
 
 def holder_of(hint, style):
     """Returns a pydantic model that reads body.lastChange, with the annotation `hint`."""
-    T = TypeVar("T")
 
     @dataclasses.dataclass
     class Box(Generic[T]):
         last_change: T
 
-    if style == "path":
-        field = pydantic.Field(validation_alias=pydantic.AliasPath("body", "lastChange"))
-        return pydantic.create_model("Event", change=(hint, field))
     body = {
         "dataclass": model("dataclass", "Body", last_change=hint),
         "pydantic dataclass": pydantic.dataclasses.dataclass(model("dataclass", "B", last_change=hint), config=CAMEL),
@@ -433,165 +412,34 @@ def holder_of(hint, style):
 EVENT = record("Event", body=record("Body", lastChange=[record(name, id="int") for name in ("Paid", "Lost")]))
 
 
-@pytest.mark.parametrize("style", ["model", "dict", "bound"])
-def test_avro_finds_the_class_of_a_nested_union(registry, carry, style):
-    Event = holder_of(model("pydantic", "Paid", id=int) | model("pydantic", "Lost", id=int), style)
-    value = {"body": {"lastChange": ("Lost", {"id": 1})}}
-    assert "Lost(id=1)" in repr(carry(AvroSerializer(registry, EVENT), value, AvroDeserializer(registry, into=Event)))
-
-
-@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "own alias", "TypedDict", "generic", "path"])
-def test_avro_refuses_a_union_whose_class_pydantic_would_guess(registry, style):
+@pytest.mark.parametrize(
+    "style", ["model", "dict", "bound", "dataclass", "pydantic dataclass", "own alias", "TypedDict", "generic"]
+)
+def test_a_union_keeps_its_class_wherever_pydantic_holds_it(registry, carry, style):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    Shirt, Shoe = (enum.StrEnum(name, {"SMALL": "S"}) for name in ("Shirt", "Shoe"))
-    for union in (Paid | Lost, Shirt | Shoe):
-        with pytest.raises(TypeError, match="cannot choose among"):
-            AvroDeserializer(registry, into=holder_of(union, style))
-    On, Off = (model("pydantic", name, state=Literal[name]) for name in ("On", "Off"))
-    for clear in (On | Off, Paid | None):
-        AvroDeserializer(registry, into=holder_of(clear, style))
+    Event = holder_of(Paid | Lost, style)
+    event = Event(body={"lastChange": Lost(id=1)})
+    assert carry(AvroSerializer(registry, EVENT), event, AvroDeserializer(registry, into=Event)) == event
 
 
-@pytest.mark.parametrize("style", ["dataclass", "pydantic dataclass", "own alias", "TypedDict"])
-def test_avro_writes_a_unions_class_under_an_alias(registry, carry, style):
+def test_avro_refuses_a_union_below_an_alias_path(registry):
+    field = pydantic.Field(validation_alias=pydantic.AliasPath("body", "lastChange"))
+    union = model("pydantic", "Paid", id=int) | model("pydantic", "Lost", id=int)
+    with pytest.raises(errors.SchemaMismatchError, match="use a nested model"):
+        AvroDeserializer(registry, EVENT, into=pydantic.create_model("Event", change=(union, field)))
+
+
+def test_a_custom_serializers_result_is_plain_data(registry, carry):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    union = [record("Paid", id="int"), record("Lost", id="int", why=("int", 0))]
-    writer = AvroSerializer(registry, record("Event", body=record("Body", lastChange=union)))
-    event = holder_of(Paid | Lost, style)(body={"lastChange": Lost(id=1)})
-    assert carry(writer, event, AvroDeserializer(registry)) == {"body": {"lastChange": {"id": 1, "why": 0}}}
+    writer = AvroSerializer(registry, record("Log", events=array([record(n, id="int") for n in ("Paid", "Lost")])))
 
+    def write(serializer):
+        Log = model("pydantic", "Log", events=Annotated[list[Paid | Lost], pydantic.PlainSerializer(serializer)])
+        return carry(writer, Log(events=[Paid(id=2), Lost(id=1)]), AvroDeserializer(registry, into=Log)).events
 
-@pytest.mark.parametrize("source", ["forward reference", "serializer"])
-def test_avro_writes_a_unions_class_under_a_key_that_model_fields_lacks(registry, carry, monkeypatch, source):
-    class Late(pydantic.BaseModel):  # only its parent is ever rebuilt
-        change: "Annotated[Change, pydantic.Field(alias='lastChange')]"  # noqa: F821
-
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    monkeypatch.setitem(globals(), "Change", Paid | Lost)
-
-    class Respelled(pydantic.BaseModel):
-        last_change: Paid | Lost
-
-        @pydantic.model_serializer(mode="wrap")
-        def dump(self, handler):
-            return {to_camel(key): value for key, value in handler(self).items()}
-
-    Body, key = (Late, "lastChange") if source == "forward reference" else (Respelled, "last_change")
-    Event = model("pydantic", "Event", body=Body)
-    event = Event(body={key: Lost(id=1)})
-    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
-    assert carry(AvroSerializer(registry, EVENT), event, reader) == {"body": {"lastChange": Lost(id=1)}}
-
-
-def test_avro_refuses_a_nested_model_until_it_is_fully_defined(registry, carry):
-    class Body(pydantic.BaseModel):
-        zz: "Annotated[Paid | Lost, pydantic.Field(alias='lastChange')]"
-
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-
-    class Event(pydantic.BaseModel):
-        body: Body
-
-    writer, event = AvroSerializer(registry, EVENT), Event(body={"lastChange": Lost(id=1)})
-    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
-    with pytest.raises(errors.SerializationError, match="Body is not fully defined"):
-        carry(writer, event, reader)
-    Body.model_rebuild()
-    assert carry(writer, event, reader) == {"body": {"lastChange": Lost(id=1)}}
-
-
-@pytest.mark.parametrize("key", ["lastChange", "last_change", "copy"])
-def test_avro_does_not_take_an_extra_for_an_attribute(registry, carry, key):
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-
-    class Body(pydantic.BaseModel, extra="allow"):
-        last_change: Paid | Lost = pydantic.Field(Paid(id=1), validation_alias="previous", exclude=True)
-
-    union = [record(name, id="int") for name in ("Paid", "Lost")]
-    writer = AvroSerializer(registry, record("Event", body=record("Body", **{key: union})))
-    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
-    event = model("pydantic", "Event", body=Body)(body={key: Lost(id=1)})
-    assert carry(writer, event, reader) == {"body": {key: Lost(id=1)}}
-
-
-def test_avro_does_not_guess_between_a_field_and_an_extra_with_its_key(registry, carry):
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-
-    class Computed(pydantic.BaseModel, extra="allow"):
-        @pydantic.computed_field(alias="lastChange")
-        def latest(self) -> Paid | Lost:
-            return Lost(id=1)
-
-    class Plain(pydantic.BaseModel, extra="allow"):
-        change: Paid | Lost = pydantic.Field(Lost(id=1), serialization_alias="lastChange")
-
-    class Omitting(pydantic.BaseModel, extra="allow"):
-        last_change: Paid | Lost | None = None
-
-        @pydantic.model_serializer(mode="wrap")
-        def dump(self, handler):
-            return {key: value for key, value in handler(self).items() if value is not None}
-
-    computed, plain, omitting = (model("pydantic", "Event", body=Body) for Body in (Computed, Plain, Omitting))
-    writer, body = AvroSerializer(registry, EVENT), {"lastChange": Paid(id=1)}
-    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
-    assert carry(writer, computed(body=body), reader) == {"body": {"lastChange": Lost(id=1)}}
-    for Event in (plain, omitting):
-        with pytest.raises(errors.SerializationError, match="either a field or an extra"):
-            carry(writer, Event(body=body), reader)
-
-
-def test_avro_refuses_to_drop_a_subclasses_field_below_a_root_model_with_a_forward_reference(
-    registry, context, monkeypatch
-):
-    class Pets(pydantic.RootModel):
-        root: "list[Pet]"  # noqa: F821
-
-    monkeypatch.setitem(globals(), "Pet", model("pydantic", "Pet", id=int))
-    Dog = pydantic.create_model("Dog", __base__=globals()["Pet"], bark=int)
-    union = [record("Pet", id="int"), record("Dog", id="int", bark=("int", 0))]
-    home = model("pydantic", "Home", pets=Pets)(pets=[Dog(id=1, bark=5)])
-    with pytest.raises(errors.SerializationError, match="pydantic has dropped Dog.bark"):
-        AvroSerializer(registry, record("Home", pets=array(union))).serialize(home, context)
-
-
-@pytest.mark.parametrize("style", ["similar extras", "subclass"])
-def test_avro_finds_a_unions_field_whose_key_has_changed(registry, carry, style):
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-
-    class Respelled(pydantic.BaseModel, extra="allow"):
-        last_change: Paid | Lost
-
-        @pydantic.model_serializer(mode="wrap")
-        def dump(self, handler):
-            return {"lastChange": handler(self)["last_change"]}
-
-    Base = pydantic.create_model("Base", change=(Paid | Lost, pydantic.Field(alias="lastChange")))
-    Body, body = {
-        "similar extras": (Respelled, {"last_change": Lost(id=1), "trace.id": 1, "span.id": 2}),
-        "subclass": (Base, pydantic.create_model("Sub", __base__=Base, change=Paid | Lost)(change=Lost(id=1))),
-    }[style]
-    event = model("pydantic", "Event", body=Body)(body=body)
-    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
-    assert carry(AvroSerializer(registry, EVENT), event, reader) == {"body": {"lastChange": Lost(id=1)}}
-
-
-def test_avro_does_not_repeat_a_failed_dump_for_each_item(registry, context):
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    Body, dumps = model("dataclass", "Body", last_change=Paid | Lost), []
-
-    class Log(pydantic.BaseModel):
-        model_config = CAMEL
-        all_events: list[Body]
-
-        @pydantic.model_serializer(mode="wrap")
-        def dump(self, handler):
-            dumps.append(handler(self))
-            return {"allEvents": dumps[-1]["allEvents"]}  # fails without the aliases
-
-    writer = AvroSerializer(registry, record("Log", allEvents=array(EVENT["fields"][0]["type"])))
-    writer.serialize(Log(allEvents=[Body(Lost(id=1))] * 10), context)
-    assert len(dumps) <= 2
+    with pytest.raises(errors.SerializationError, match="fits Paid and Lost"):
+        write(lambda events: events[::-1])
+    assert write(lambda events: [(type(e).__name__, e) for e in events[::-1]]) == [Lost(id=1), Paid(id=2)]
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
@@ -604,76 +452,211 @@ def test_avro_writes_a_unions_class_among_swapped_excluded_and_computed_fields(r
         b: Annotated[Paid | Lost, pydantic.Field(serialization_alias="a")]
 
         @pydantic.computed_field(alias="c")
-        def latest(self) -> Paid | Lost:
-            return Lost(id=3)
+        def latest(self) -> int:
+            return 3
 
     Event = pydantic.create_model("Event", body=Body if style == "pydantic" else dataclasses.dataclass(Body))
     names = ["Paid", "Lost"]
-    schema = record("Event", body=record("Body", a=[record(name, id="int") for name in names], b=names, c=names))
-    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost]])
+    schema = record("Event", body=record("Body", a=[record(name, id="int") for name in names], b=names, c="int"))
+    reader = AvroDeserializer(registry, into=dict[str, dict[str, Paid | Lost | int]])
     event = Event(body={"secret": Paid(id=0), "a": Paid(id=1), "b": Lost(id=2)})
     body = carry(AvroSerializer(registry, schema), event, reader)["body"]
-    assert body == {"b": Paid(id=1), "a": Lost(id=2), "c": Lost(id=3)}
+    assert body == {"b": Paid(id=1), "a": Lost(id=2), "c": 3}
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
-def test_avro_keeps_the_classes_of_a_list_that_a_serializer_sorts(registry, carry, context, style):
-    Paid, Lost = (model(style, name, id=int) for name in ("Paid", "Lost"))
-    by_id = pydantic.PlainSerializer(lambda events: sorted(events, key=lambda event: event.id))
-    Log = pydantic.create_model("Log", events=Annotated[list[Paid | Lost], by_id])
-    events = array([record(name, id="int") for name in ("Paid", "Lost")])
-    writer, reader = AvroSerializer(registry, record("Log", events=events)), AvroDeserializer(registry, into=Log)
-    assert carry(writer, Log(events=[Paid(id=2), Lost(id=1)]), reader).events == [Lost(id=1), Paid(id=2)]
-    with pytest.raises(errors.SerializationError, match="sort the list itself"):
-        writer.serialize(Log(events=[Paid(id=2), Lost(id=2), Lost(id=1)]), context)
+@pytest.mark.parametrize("names", [("card_payment", "shop.BANK_TRANSFER"), ("Card", "Bank")])
+def test_a_class_finds_its_record_by_its_letters_or_else_by_its_fields(registry, carry, style, names):
+    Card, Bank = model(style, "CardPayment", last4=str), model(style, "BankTransfer", iban=str)
+    Order = model(style, "Order", payment=Card | Bank)
+    schema = record("Order", payment=[record(names[0], last4="string"), record(names[1], iban="string")])
+    writer, reader = AvroSerializer(registry, schema), AvroDeserializer(registry, schema, into=Order)
+    for order in (Order(payment=Card(last4="4242")), Order(payment=Bank(iban="DE02"))):
+        assert carry(writer, order, reader) == order
 
 
-@pytest.mark.parametrize("change", ["keys as text", "sorted keys"])
-def test_avro_keeps_the_classes_if_a_serializer_converts_or_sorts_the_keys(registry, carry, change):
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    by_key = pydantic.WrapSerializer(lambda value, dump: {str(key): item for key, item in sorted(dump(value).items())})
-    Pair = model("dataclass", "Pair", a=Annotated[Paid | Lost, pydantic.Field(serialization_alias="c")], b=Paid | Lost)
-    hint, value, key = {
-        "keys as text": (dict[int, Paid | Lost], {2: Paid(id=2), 1: Lost(id=1)}, "1"),
-        "sorted keys": (Pair, Pair(Paid(id=2), Lost(id=1)), "b"),
-    }[change]
-    events = {"type": "map", "values": [record("Paid", id="int"), record("Lost", id="int", why=("int", 0))]}
-    log = pydantic.create_model("Log", events=Annotated[hint, by_key])(events=value)
-    written = carry(AvroSerializer(registry, record("Log", events=events)), log, AvroDeserializer(registry))
-    assert written["events"][key] == {"id": 1, "why": 0}
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize("name", ["Payment", "Charge"])
+def test_a_new_refund_does_not_become_a_payment(registry, carry, style, name):
+    """`Charge` matches no record by its name."""
+    Payment, Refund, Note = (
+        model(style, name, cents=int),
+        model(style, "Refund", cents=int),
+        model(style, "N", text=str),
+    )
+    old = [record("Payment", cents="int"), record("Remark", text="string")]
+    with pytest.raises(errors.SchemaMismatchError):
+        writer = AvroSerializer(registry, [*old, record("Refund", cents="int")])
+        carry(writer, Refund(cents=1), AvroDeserializer(registry, into=Payment | Note))
+
+    Entry = model(style, "Entry", event=Payment | Note | Refund)
+    with pytest.raises(errors.SerializationError, match="cannot tell whether Refund is Payment or Remark"):
+        writer = AvroSerializer(registry, record("Entry", event=old))
+        writer.serialize(Entry(event=Refund(cents=1)), SerializationContext("entries"))
 
 
-def test_avro_does_not_guess_the_classes_under_keys_that_a_serializer_has_made(registry, context):
-    Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
-    renamed = pydantic.PlainSerializer(lambda events: {f"k{key}": events[key] for key in sorted(events)})
-    Log = pydantic.create_model("Log", events=Annotated[dict[int, Paid | Lost], renamed])
-    events = {"type": "map", "values": [record(name, id="int") for name in ("Paid", "Lost")]}
-    writer = AvroSerializer(registry, record("Log", events=events))
-    with pytest.raises(errors.SerializationError, match="fits Paid and Lost"):
-        writer.serialize(Log(events={2: Paid(id=2), 1: Lost(id=1)}), context)
+def random_union(rng):
+    """Returns a model, its schema and a value for each class, with the number of the class's record or None."""
+    style, naming = rng.choice(["dataclass", "pydantic"]), rng.choice(["same", "letters", "tags", "other", "mixed"])
+    classes, records = [], []
+    for number in range(rng.randint(2, 4)):
+        keys, how = rng.sample("abc", rng.randint(1, 2)), naming
+        how = rng.choice(["same", "other"]) if how == "mixed" else how
+        name = {"same": f"EventNo{number}", "letters": f"event_no_{number}"}.get(how, f"Other{number}")
+        hints = dict.fromkeys(keys, int) | ({"kind": Literal[name]} if how == "tags" else {})
+        classes.append((model(style, f"EventNo{number}", **hints), {k: name if k == "kind" else number for k in hints}))
+        records.append(record(name, **{key: "string" if key == "kind" else "int" for key in hints}))
+    numbers = dict(zip((part["name"] for part in records), range(4)))
+    if rng.random() < 0.3:  # one side has a new type
+        rng.choice([classes, records]).pop()
+
+    union = Union[tuple(kind for kind, _ in rng.sample(classes, len(classes)))]
+    branches = rng.sample(records, len(records))
+    hint, part, wrap = rng.choice(
+        [
+            (union | None, ["null", *branches], lambda value: value),
+            (list[union], array(branches), lambda value: [value]),
+            (dict[str, union], {"type": "map", "values": branches}, lambda value: {"key": value}),
+        ]
+    )
+    Row = model(rng.choice([style, "pydantic"]), "Row", event=hint)
+    return Row, record("Row", event=part), [Row(event=wrap(kind(**fields))) for kind, fields in classes], numbers
 
 
-def test_avro_refuses_a_unions_dataclass_that_inherits_aliases(registry):
-    def log_of(field):
-        Paid, Lost = (dataclasses.make_dataclass(name, [(field, int, 0)]) for name in ("Paid", "Lost"))
-        return pydantic.create_model("Log", __config__=CAMEL, events=list[Paid | Lost])
+def test_each_value_of_a_random_union_is_right_or_refused(registry):
+    """fastavro says which record was written."""
+    outcomes = collections.Counter()
+    for seed in range(1000):
+        (Row, schema, values, numbers), context = random_union(random.Random(seed)), SerializationContext(f"u{seed}")
+        writer, reader = AvroSerializer(registry, schema), AvroDeserializer(registry, into=Row)
+        for number, value in enumerate(values):
+            try:
+                data = writer.serialize(value, context)
+            except errors.SerializationError as error:
+                assert "cannot tell whether" in str(error), seed
+                outcomes["refused"] += 1
+                continue
+            found = repr(fastavro.schemaless_reader(io.BytesIO(data[5:]), schema, return_record_name=True))
+            assert [numbers[name] for name in numbers if name in found][0] == number, seed
+            assert reader.deserialize(data, context) == value, seed
+            outcomes["right"] += 1
+    print(outcomes)
+    assert outcomes["right"] > 2 * outcomes["refused"] > 0
 
-    AvroDeserializer(registry, into=log_of("cents"))
-    with pytest.raises(TypeError, match="Paid has aliases"):
-        AvroDeserializer(registry, into=log_of("total_cents"))
+
+class Link(pydantic.BaseModel, alias_generator=to_camel):
+    home_page: pydantic.HttpUrl
+    last_address: pydantic.IPvAnyAddress | None
+    sizes: tuple[int, int]
+
+
+@pydantic.dataclasses.dataclass
+class Page(Generic[T]):
+    items: list[T] = pydantic.Field(alias="entries")
+    cache: str = pydantic.Field("", exclude=True)
+
+
+@dataclasses.dataclass
+class Envelope(Generic[T]):
+    body: T
+    counts: dict[int, int]
+
+
+@pytest.mark.parametrize("kind", ["avro", "json"])
+def test_generics_aliases_and_pydantics_types_come_back_equal(registry, carry, kind):
+    link = record("Link", homePage="string", lastAddress=["null", "string"], sizes=array("int"))
+    schema = record("Envelope", body=record("Page", entries=array(link)), counts={"type": "map", "values": "int"})
+    value = Envelope(Page(entries=[Link(homePage="https://example.com/a", lastAddress="::1", sizes=(1, 2))]), {1: 2})
+    writer = AvroSerializer(registry, schema) if kind == "avro" else JsonSerializer(registry, {})
+    reader = (AvroDeserializer if kind == "avro" else JsonDeserializer)(registry, into=Envelope[Page[Link]])
+    assert carry(writer, value, reader) == value
+
+
+def test_only_reading_needs_a_dataclasses_annotations(registry, carry):
+    Row = model("dataclass", "Row", price="Unimported")
+    assert carry(AvroSerializer(registry, record("Row", price="int")), Row(1), AvroDeserializer(registry)) == {
+        "price": 1
+    }
+    with pytest.raises(errors.SchemaMismatchError, match="unknown annotation 'Unimported'"):
+        AvroDeserializer(registry, into=Row)
+
+
+@pytest.mark.parametrize("kind", ["avro", "json"])
+def test_to_dict_and_from_dict_convert_any_class(registry, carry, context, kind):
+    def to_dict(number, given):
+        return {"topic": given.topic, "real": number.real, "imag": number.imag}
+
+    def from_dict(fields, given):
+        return given.topic, fields.pop("topic"), complex(**fields)
+
+    schema = record("Complex", topic="string", real="double", imag="double") if kind == "avro" else {}
+    writer, reader = (AvroSerializer, AvroDeserializer) if kind == "avro" else (JsonSerializer, JsonDeserializer)
+    found = carry(writer(registry, schema, to_dict), 1 + 2j, reader(registry, from_dict=from_dict))
+    assert found == (context.topic, context.topic, 1 + 2j)
+    with pytest.raises(errors.SerializationError, match="to_dict"):
+        writer(registry, schema).serialize(1 + 2j, context)
+    with pytest.raises(TypeError, match="the value and a SerializationContext"):
+        writer(registry, schema, dataclasses.asdict)
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize(
+    "hint, kind, reason",
+    [
+        (int, None, "the schema has no field 'a'"),
+        (int, array("int"), "Row.a is int, but the schema has array"),
+        (Size, SIZE | {"symbols": ["S", "XL"]}, "no value for the symbol XL"),
+    ],
+)
+def test_the_constructor_refuses_a_class_that_cannot_hold_its_schema(registry, style, hint, kind, reason):
+    with pytest.raises(errors.SchemaMismatchError, match=reason):
+        AvroDeserializer(registry, record("Row", **{"a": kind} if kind else {}), into=model(style, "Row", a=hint))
+
+
+@pytest.mark.parametrize("kind", ["avro", "json"])
+def test_a_mismatch_keeps_the_position_and_an_invalid_value_is_a_bad_record(cluster, registry, context, kind):
+    def write(title, **fields):
+        schema = record(title, **dict.fromkeys(fields, "int"))
+        if kind == "json":
+            schema = {"title": title, "properties": dict.fromkeys(fields, {})}
+        config = {"value.subject.name.strategy": "topic_record"}
+        writer = (AvroSerializer if kind == "avro" else JsonSerializer)(registry, schema, config=config)
+        return writer.serialize(fields, context)
+
+    Paid, Lost = model("pydantic", "Paid", cents=pydantic.PositiveInt), model("pydantic", "Lost", id=int)
+    reader = (AvroDeserializer if kind == "avro" else JsonDeserializer)(registry, into=Paid | Lost)
+    values = [write("Refund", cents=1), write("Lost", number=1), write("Paid", cents=0), write("Paid", cents=1)]
+    cluster.produce(context.topic, values)
+    config, partition = cluster.client_config() | {"auto.offset.reset": "earliest"}, (context.topic, 0)
+
+    with klamm.Consumer(config, value_deserializer=reader) as consumer:
+        consumer.assign([partition])
+        for offset, expected in enumerate(2 * [errors.SchemaMismatchError] + [errors.RecordDeserializationError]):
+            with pytest.raises(expected, match=f"at offset {offset} of") as raised:
+                consumer.poll(60)
+            assert consumer.position(partition) == raised.value.offset == offset
+            consumer.seek(raised.value.topic_partition, offset + 1)
+        assert [found.value for found in consumer.poll(60)] == [Paid(cents=1)]
+
+    parallel = klamm.ParallelConsumer(config | {"group.id": context.topic}, value_deserializer=reader)
+    with pytest.raises(errors.SchemaMismatchError):
+        parallel.run([context.topic], print)
+
+
+def test_pydantic_validates_the_json_of_a_unions_class(registry, carry):
+    Paid = model("pydantic", "Paid", at=datetime | str, count=pydantic.StrictInt)
+    writer = JsonSerializer(registry, Paid.model_json_schema())
+    reader = JsonDeserializer(registry, into=Paid | model("pydantic", "Lost", reason=str))
+    paid = Paid(at=datetime(2026, 5, 4, tzinfo=UTC), count=7)
+    assert carry(writer, paid, reader) == paid
+    with pytest.raises(errors.SerializationError, match="valid integer"):
+        carry(writer, {"at": "soon", "count": "7"}, reader)
 
 
 def test_json_chooses_a_class_by_the_names_that_pydantic_reads(registry, carry):
     Paid = model("pydantic", "Paid", cents=(int, pydantic.Field(validation_alias="total")))
     reader = JsonDeserializer(registry, into=Paid | model("pydantic", "Lost", why=(str, "")))
     assert carry(JsonSerializer(registry, {}), {"total": 5}, reader) == Paid(total=5)
-
-
-def test_an_absent_protobuf_field_does_not_hide_another_alias(registry, carry, messages):
-    field = pydantic.Field(validation_alias=pydantic.AliasChoices("card", "iban"))
-    message, Payment = messages["shop.Payment"], model("pydantic", "Payment", account=(str | None, field))
-    writer, reader = ProtobufSerializer(registry, message), ProtobufDeserializer(registry, message, into=Payment)
-    assert [carry(writer, value, reader).account for value in ({"iban": "DE02"}, {})] == ["DE02", None]
 
 
 def test_avro_keeps_the_time_of_a_datetime_subclass(registry, carry):
@@ -694,15 +677,15 @@ def test_json_may_start_with_a_byte_order_mark(registry, context, register, styl
 def test_a_json_event_keeps_its_type(registry):
     def read(schema, into, **value):
         context = SerializationContext(uuid.uuid4().hex)
-        data = JsonSerializer(registry, schema | {"properties": {}}).serialize(value, context)
+        data = JsonSerializer(registry, schema | {"properties": dict.fromkeys(value, {})}).serialize(value, context)
         return JsonDeserializer(registry, into=into).deserialize(data, context)
 
     Paid = dataclasses.make_dataclass("OrderPaid", [("id", int), ("coupon", str, "")])
     Lost = model("pydantic", "Lost", id=int)
     for title, kind in (("shop.OrderPaid", Paid), ("Order Paid", Paid), ("Lost", Lost)):
         assert read({"title": title}, Paid | Lost, id=1) == kind(id=1)
-    for schema, reason in (({"title": "Sent"}, "Sent needs exactly one"), ({}, "more than one")):
-        with pytest.raises(errors.SerializationError, match=reason):
+    for schema, reason in (({"title": "Sent"}, "the name of Sent"), ({}, "fits OrderPaid and Lost")):
+        with pytest.raises(errors.SchemaMismatchError, match=reason):
             read(schema, Paid | Lost, id=1)
     assert read({"title": "Sent"}, Paid | Lost | dict, id=1) == {"id": 1}
     assert read({"title": "Event", "anyOf": [{}]}, Paid | Lost, id=1, coupon="a") == Paid(1, "a")
@@ -795,22 +778,13 @@ def test_protobuf_checks_the_type_of_the_message(registry, context, register, me
     for data, reason in ((b"\0", "shop.Other, not shop.Order.Line"), (b"\xfe\xff\xff\x07", "indexes are invalid")):
         with pytest.raises(errors.SerializationError, match=reason):
             reader.deserialize(prefix + data, context)
-    with pytest.raises(errors.SerializationError, match="expected shop.Order.Line"):
-        ProtobufSerializer(registry, Line).serialize(Order(), context)
+    with pytest.raises(errors.SerializationError, match="expected the message shop.Order.Line, but got dict"):
+        ProtobufSerializer(registry, Line).serialize({}, context)
     with pytest.raises(errors.SerializationError, match="PROTOBUF, not AVRO"):
         AvroDeserializer(registry).deserialize(prefix, context)
     assert not caplog.text
     ProtobufDeserializer(registry, descriptor_pb2.FileOptions).deserialize(prefix + b"\0", context)
     assert "renamed" in caplog.text
-
-
-@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
-def test_a_protobuf_wrapper_fills_a_plain_field(registry, carry, messages, style):
-    message, value = messages["shop.Note"], {"text": {"value": ""}, "counts": [{"value": 7}]}
-    Note, writer = model(style, "Note", text=str | None, counts=list[int]), ProtobufSerializer(registry, message)
-    for written in value, Note(text="", counts=[7]):
-        assert carry(writer, written, ProtobufDeserializer(registry, message, into=Note)) == Note(text="", counts=[7])
-        assert carry(writer, written, ProtobufDeserializer(registry, message, into=dict)) == value
 
 
 def test_protobuf_indexes_may_count_groups(registry, context, register, messages):
@@ -821,64 +795,12 @@ def test_protobuf_indexes_may_count_groups(registry, context, register, messages
     assert ProtobufDeserializer(registry, Line).deserialize(data, context) == Line()
 
 
-def test_an_absent_protobuf_field_gets_the_default_of_the_class(registry, carry, messages):
-    message, Order = messages["shop.Order"], model("pydantic", "Order", note=(str, "none"))
-    assert (
-        carry(ProtobufSerializer(registry, message), {}, ProtobufDeserializer(registry, message, into=Order)) == Order()
-    )
-
-
-@pytest.mark.parametrize(
-    "value, reason",
-    [
-        ({"card": "4111", "iban": "DE02"}, "iban: oneof 'method' already has 'card'"),
-        (model("dataclass", "Payment", card=str, iban=str)("4111", ""), "oneof"),
-        ({"parts": collections.deque([{"named": {"a": {"other": {}, "card": "4111"}}}])}, "parts.named.card: oneof"),
-        ({"tags": "abc"}, "expected a list"),
-        ({"tags": {"a": "b"}}, "expected a list"),
-        ({"codes": b"ab"}, "expected a list"),
-        ({"parts": [None]}, "expected shop.Payment"),
-        ({"named": {"a": {}, b"a": {}}}, "the same key"),
-        ({"rate": 1e39}, "too large"),
-        ({"rate": 1e-60}, "a float cannot hold"),
-        ({"fee": 2**24 + 1}, "a float cannot hold"),
-        ({"total": 2**53 + 1}, "a double cannot hold"),
-        ({"extra": {"ids": [2**53 + 1]}}, "a double cannot hold"),
-        ({"total": True}, "cannot hold a bool"),
-        ({"paid": 2}, "expected a bool"),
-        ({"at": datetime(2026, 1, 1)}, "time zone"),
-        ({"crad": None}, "no field 'crad'"),
-    ],
-)
-def test_protobuf_refuses_a_value_that_it_cannot_keep(registry, context, messages, value, reason):
-    with pytest.raises(errors.SerializationError, match=reason):
-        ProtobufSerializer(registry, messages["shop.Payment"]).serialize(value, context)
-
-
-def test_protobuf_keeps_empty_members_and_well_known_types(registry, carry, messages):
-    message = messages["shop.Payment"]
-    value = {"card": None, "iban": "", "rate": -math.inf, "total": 2**53, "delay": timedelta(seconds=-1.5)}
-    value |= {"at": datetime.fromisoformat("1960-01-01T00:00:00.5+02:00"), "extra": {"fields": {"a": [1, None, {}]}}}
-    result = carry(ProtobufSerializer(registry, message), value, ProtobufDeserializer(registry, message, into=dict))
-    assert {name: result[name] for name in value} == value
-
-
-@pytest.mark.parametrize(
-    "style, value",
-    [("dataclass", value) for value in ({1: "a", "1": "b"}, {"true": 1, True: 2}, pydantic.SecretStr("a"))]
-    + [(style, value) for style in ("dataclass", "pydantic") for value in (math.nan, {math.inf}, "\ud800")],
-)
-def test_json_refuses_a_value_that_it_cannot_keep(registry, context, style, value):
-    Row, writer = model(style, "Row", a=Any), JsonSerializer(registry, {})
-    assert writer.serialize(Row(a={1: None, "2": "*"}), context)[5:] == b'{"a":{"1":null,"2":"*"}}'
+@pytest.mark.parametrize("value", [pydantic.SecretStr("a"), math.nan, {math.inf}, "\ud800"])
+def test_json_refuses_a_value_that_it_cannot_write(registry, context, value):
+    Row, writer = model("dataclass", "Row", a=Any), JsonSerializer(registry, {})
+    assert writer.serialize(Row(a={1: numpy.ones(1) > 0}), context)[5:] == b'{"a":{"1":[true]}}'
     with pytest.raises(errors.SerializationError):
         writer.serialize(Row(a=[value]), context)
-
-
-def test_json_refuses_nan_in_a_proxied_model(registry, context):
-    row = model("pydantic", "Row", a=Any)(a=math.nan)
-    with pytest.raises(errors.SerializationError, match="float"):
-        JsonSerializer(registry, {}).serialize(weakref.proxy(row), context)
 
 
 def test_json_follows_the_choices_of_a_pydantic_model(registry, context):
@@ -915,7 +837,7 @@ def test_json_reads_a_number_with_an_exponent_as_a_float(registry, context, regi
 
 @pytest.mark.parametrize(
     "into, text",
-    [(None, "1e999"), (int, "1e-999"), (dict[int, int], '{"1": 1, "01": 2}'), (Literal[1], "true")]
+    [(None, "1e999"), (int, "1e-999"), (Literal[1], "true")]
     + [(enum.Enum("Level", "LOW"), "true"), (datetime, '"1710101012345"'), (date, '"1710101012"')],
 )
 def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, context, register, into, text):
@@ -1051,10 +973,3 @@ def test_an_old_fastavro_is_refused(monkeypatch):
     monkeypatch.delitem(sys.modules, "klamm.serdes._avro_logical")
     with pytest.raises(ImportError, match="needs fastavro 1.14 or later, not 1.9.7"):
         __import__("klamm.serdes._avro_logical")
-
-
-def test_a_class_that_no_record_can_fill_is_refused():
-    schema = {"type": "record", "name": "Empty", "fields": []}
-    with pytest.raises(TypeError, match="no field 'item'"):
-        registry = SchemaRegistry({"schema.registry.url": "http://127.0.0.1:1"})
-        AvroDeserializer(registry, schema, into=dataclasses.make_dataclass("Empty", [("item", str)]))

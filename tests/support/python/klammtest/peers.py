@@ -17,8 +17,8 @@ from .run import PEERS, ROOT
 SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0 jsonschema-rs==0.68.0"
-SERDES = "fastavro==1.14.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 confluent-kafka[avro]"
-SERDES_TYPES = "fastavro==1.14.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0"  # for mypy
+SERDES = "fastavro==1.14.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy==2.4.6 confluent-kafka[avro]"
+SERDES_TYPES = "fastavro==1.14.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4"  # for mypy
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 OTEL_PYTHON = "pytest==9.2.0 opentelemetry-sdk==1.45.1 opentelemetry-instrumentation-confluent-kafka==0.66b1"
