@@ -6,7 +6,8 @@ empty items. It also fails on good records if a reader's union names a type that
 import decimal
 import functools
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from types import NoneType
 from typing import Any, NoReturn, TypeAlias
 
 from ..errors import SchemaMismatchError
@@ -166,6 +167,12 @@ def _fields(fields: list[tuple[str | None, Step]], count: int, drops: bool) -> S
         return record, at
 
     return step
+
+
+def _without_nulls(record: Step, places: Iterable[tuple[str, Declared]]) -> Step:
+    """A key that a TypedDict lacks is written as null, which its annotation may not allow."""
+    keys = {key for key, declared in places if {NoneType, Any}.isdisjoint(declared.types)}
+    return _converted(record, lambda found: {k: item for k, item in found.items() if item is not None or k not in keys})
 
 
 def _enum(written: Node, wanted: Node, known: dict[str, Step], uses_default: bool) -> Step:
@@ -412,4 +419,5 @@ class Decoder:
             if not self._for_encoder:
                 key, declared = places[field["name"]]
                 fields.append((key, self._default(field, declared)))
-        return _fields(fields, len(written["fields"]), drops)
+        step = _fields(fields, len(written["fields"]), drops)
+        return _without_nulls(step, places.values()) if model and model.kind is dict else step

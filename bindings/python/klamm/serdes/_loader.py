@@ -25,6 +25,7 @@ from ._models import (
     expected,
     in_field,
     is_model,
+    is_typed_dict,
     model_of,
     name_of,
     real_class,
@@ -148,7 +149,7 @@ class Loader:
             return functools.partial(_load_literal, arguments)
         if isinstance(kind, enum.EnumType):
             return functools.partial(_load_enum, kind)
-        if is_model(kind):
+        if is_model(kind) or is_typed_dict(kind):
             return self.model(model_of(hint, declared.context))
         if kind in (dict, abc.Mapping):
             return self._dict(*parts or 2 * [Declared()])

@@ -88,8 +88,12 @@ def is_root_model(kind: Any) -> bool:
     return bool(getattr(kind, "__pydantic_root_model__", False))
 
 
-def _is_typed_dict(kind: Any) -> bool:
+def is_typed_dict(kind: Any) -> bool:
     return _is_subclass(kind, dict) and hasattr(kind, "__required_keys__")
+
+
+def _is_only_for_json(serializer: Any) -> bool:
+    return str(getattr(serializer, "when_used", "")).startswith("json")
 
 
 def _settings_of(owner: Any) -> Any:
@@ -166,7 +170,7 @@ class Context:
     has_validator: bool = False
     """Whether the application's code sees the value before pydantic does. Any data may then be valid."""
     has_serializer: bool = False
-    """Whether the application's code makes the value's dump, which may then have any shape and order."""
+    """Whether the application's code makes the value's dump for Avro, which may then have any shape and order."""
 
     def adding(self, has_validator: bool, has_serializer: bool) -> "Context":
         flags = self.has_validator or has_validator, self.has_serializer or has_serializer
@@ -210,16 +214,17 @@ class Declared:
 
     def _add_metadata(self, metadata: tuple[Any, ...]) -> None:
         for item in metadata:
-            is_serializer = hasattr(item, "when_used")
-            is_early = hasattr(item, "__get_pydantic_core_schema__") and type(item).__name__ != "AfterValidator"
-            self.context = self.context.adding(is_early and not is_serializer, is_serializer)
+            if hasattr(item, "when_used"):
+                self.context = self.context.adding(False, not _is_only_for_json(item))
+            elif hasattr(item, "__get_pydantic_core_schema__") and type(item).__name__ != "AfterValidator":
+                self.context = self.context.adding(True, False)
 
     def __str__(self) -> str:
         return " | ".join("None" if member is NoneType else name_of(member) for member in self.members)
 
     @functools.cached_property
     def models(self) -> list["Model"]:
-        hints = [hint for hint in self.types if is_model(class_of(hint)) or _is_typed_dict(class_of(hint))]
+        hints = [hint for hint in self.types if is_model(class_of(hint)) or is_typed_dict(class_of(hint))]
         return [model_of(hint, self.context) for hint in hints]
 
     @functools.cached_property
@@ -240,7 +245,7 @@ class Declared:
     @functools.cached_property
     def mappings(self) -> list[Any]:
         kinds = zip(self.types, map(class_of, self.types))
-        return [hint for hint, kind in kinds if _is_subclass(kind, abc.Mapping) and not _is_typed_dict(kind)]
+        return [hint for hint, kind in kinds if _is_subclass(kind, abc.Mapping) and not is_typed_dict(kind)]
 
     @functools.cached_property
     def items(self) -> "Declared":
@@ -328,7 +333,7 @@ class Model:
     @functools.cached_property
     def kind(self) -> Any:
         """The class of its instances."""
-        return dict if _is_typed_dict(class_of(self.hint)) else class_of(self.hint)
+        return dict if is_typed_dict(class_of(self.hint)) else class_of(self.hint)
 
     @functools.cached_property
     def title(self) -> str:
@@ -460,6 +465,7 @@ def _customized(kind: Any, field: str | None) -> tuple[bool, bool]:
 
     def modes(*groups: str) -> set[str]:
         infos = [decorator.info for group in groups for decorator in _decorators(kind, group).values()]
+        infos = [info for info in infos if not _is_only_for_json(info)]
         return {info.mode for info in infos if field is None or {field, "*"} & set(info.fields)}
 
     if field:

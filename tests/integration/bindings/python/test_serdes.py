@@ -433,13 +433,23 @@ def test_a_custom_serializers_result_is_plain_data(registry, carry):
     Paid, Lost = (model("pydantic", name, id=int) for name in ("Paid", "Lost"))
     writer = AvroSerializer(registry, record("Log", events=array([record(n, id="int") for n in ("Paid", "Lost")])))
 
-    def write(serializer):
-        Log = model("pydantic", "Log", events=Annotated[list[Paid | Lost], pydantic.PlainSerializer(serializer)])
+    def write(serialize, **options):
+        serializer = pydantic.PlainSerializer(serialize, **options)
+        Log = model("pydantic", "Log", events=Annotated[list[Paid | Lost], serializer])
         return carry(writer, Log(events=[Paid(id=2), Lost(id=1)]), AvroDeserializer(registry, into=Log)).events
 
     with pytest.raises(errors.SerializationError, match="fits Paid and Lost"):
         write(lambda events: events[::-1])
     assert write(lambda events: [(type(e).__name__, e) for e in events[::-1]]) == [Lost(id=1), Paid(id=2)]
+    assert write(str, when_used="json") == [Paid(id=2), Lost(id=1)]
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_typed_dict_comes_back_without_the_keys_that_it_lacked(registry, carry, style):
+    Row = model(style, "Row", options=TypedDict("Options", {"seed": int, "size": Size}, total=False))
+    schema = record("Row", options=record("Options", seed=["null", "long"], size=["null", SIZE]))
+    row = Row(options={"size": Size.SMALL})
+    assert carry(AvroSerializer(registry, schema), row, AvroDeserializer(registry, into=Row)) == row
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
