@@ -94,7 +94,7 @@ class ShareBackend(Backend):
     def acknowledge(self, record: ConsumerRecord[Any, Any], type: AcknowledgeType = AcknowledgeType.ACCEPT) -> None:
         """Sets the outcome of a record, like Java's acknowledge(). A later poll, commit or close() sends it.
 
-        record: one from the last poll or step of an iterator, or that of its RecordDeserializationError.
+        record: one from the last poll or step of an iterator, or the `record` of the error that it raised.
 
         Raises IllegalStateError in implicit mode, for any other record, or if the outcome was already sent.
         """
@@ -246,10 +246,10 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
         after the assignment or a leader has changed.
 
         Raises RecordDeserializationError for a bad record, once those before it have been returned, and releases it.
-        After RegistryUnavailableError or SchemaMismatchError, the next poll tries the record again. Also raises
-        AuthenticationError, AuthorizationError, the exceptions of the callback, and IllegalStateError without a
-        subscription or for a missing acknowledgement. Raises a KafkaError named UNSUPPORTED_VERSION if the cluster has
-        no share groups.
+        SchemaMismatchError also releases its record. After RegistryUnavailableError, the next poll tries the record
+        again. Also raises AuthenticationError, AuthorizationError, the exceptions of the callback, and
+        IllegalStateError without a subscription or for a missing acknowledgement. Raises a KafkaError named
+        UNSUPPORTED_VERSION if the cluster has no share groups.
         """
         reader = self._backend.reader
         return reader.hand_out(run(reader.take(seconds("timeout", timeout))))

@@ -208,7 +208,8 @@ class ShareReader:
             self._backend.driver.watch(error.future)
             self._blocked = error
             return
-        if isinstance(error, errors.RecordDeserializationError):  # otherwise the next poll tries the record again
+        # After any other error, the next poll tries the record again.
+        if isinstance(error, (errors.RecordDeserializationError, errors.SchemaMismatchError)):
             held = {(record.topic, record.partition, record.offset): True}
             self._held, self._due, self._next = held, ((record,), c.ACKNOWLEDGE_RELEASE), self._next + 1
         raise error

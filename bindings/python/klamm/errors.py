@@ -232,7 +232,8 @@ class RecordDeserializationError(SerializationError):
 class SchemaMismatchError(IllegalStateError, TypeError):
     """A deserializer's classes cannot hold what the schema describes. The record may be good, so change the classes.
 
-    A consumer keeps its position, and sets the attributes. A ParallelConsumer stops. Java's client has no counterpart.
+    A Consumer keeps its position, a ShareConsumer releases the record, and a ParallelConsumer stops. They all set the
+    attributes. Java's client has no counterpart.
     """
 
     topic_partition: TopicPartition

@@ -62,6 +62,8 @@ def _is_logical(node: Node) -> bool:
 def _check_time(value: datetime.datetime | datetime.time, name: str) -> None:
     if name == "date":
         raise expected(name, value)
+    if value != value:  # pandas' NaT
+        raise Mismatch(f"{value} is not a time: pass None")
     if (value.tzinfo is None) == name.startswith("timestamp"):
         raise Mismatch(f"{name} needs a value {'without' if value.tzinfo else 'with'} a time zone")
 

@@ -17,7 +17,7 @@ from ._avro_writer import Labeled
 from ._base import read_long
 from ._loader import Loader
 from ._models import UNDECLARED, Convert, Declared, Model, in_field
-from ._unions import Pairs, Tags, has_tags, hidden_union, members_of, no_class, tags_of, unknown_tag
+from ._unions import Pairs, Tags, has_tags, hidden_union, lacks_value, members_of, no_class, tags_of, unknown_tag
 
 Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
 """Takes the data, a position, the depth and a cell with the number of values left. Returns a value and its end."""
@@ -175,13 +175,6 @@ def _without_nulls(record: Step, places: Iterable[tuple[str, Declared]]) -> Step
     return _converted(record, lambda found: {k: item for k, item in found.items() if item is not None or k not in keys})
 
 
-def _enum(written: Node, wanted: Node, known: dict[str, Step], uses_default: bool) -> Step:
-    """`known` has a step for each of the reader's symbols."""
-    default = known[wanted["default"]] if uses_default and wanted.get("default") in wanted["symbols"] else None
-    steps = [known.get(s) or default or _failing(f"{wanted['name']} has no symbol {s}") for s in written["symbols"]]
-    return _choice("enum", steps)
-
-
 def _to_underlying(written: Node, wanted: Node) -> Convert | None:
     promote = None if written["type"] == wanted["type"] else _PROMOTIONS[written["type"], wanted["type"]]
     return rescaling(written, wanted) or promote
@@ -222,7 +215,7 @@ def _by_tags(plain: Step, steps: list[tuple[Tags, Step]], declared: Declared) ->
         for tags, read in steps:
             if has_tags(fields, tags):
                 return read(data, at, depth, left)
-        raise unknown_tag(fields, [tags for tags, _ in steps], declared)
+        raise SchemaMismatchError(unknown_tag(fields, [tags for tags, _ in steps], declared))
 
     return step
 
@@ -272,6 +265,7 @@ class Decoder:
         self.mismatches: list[str] = []
         """Explains each part of the reader's schema that the classes cannot hold. Data that reaches one raises."""
         self._writer, self._reader, self._for_encoder = writer, reader, for_encoder
+        self._has_classes = declared.hint is not Any
         self._named: dict[tuple[object, ...], Step] = {}
         self._defaults = self if reader is writer else Decoder(reader, reader)
         self._step = self._compile(writer.root, reader.root, declared)
@@ -287,6 +281,12 @@ class Decoder:
         self.mismatches.append(reason)
         return _failing(reason, SchemaMismatchError)
 
+    def _unreadable(self, reason: str) -> Step:
+        """The reader's schema cannot take a part of the writer's. Without classes, that is a bad record, as in Java."""
+        if self._has_classes:
+            return _failing(f"{reason}: change your schema and classes", SchemaMismatchError)
+        return _failing(reason)
+
     def _compile(self, written: Any, wanted: Any, declared: Declared) -> Step:
         """`wanted` is None for a value that the reader drops."""
         written = self._writer.node(written)
@@ -300,7 +300,7 @@ class Decoder:
             # Searching a large union takes quadratic time.
             target = branch if self._reader is self._writer else _closest(branch, union)
             if target is None:
-                return _failing(f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}")
+                return self._unreadable(f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}")
             step = self._value(branch, target, classes.get(label_of(target), []), declared)
             if self._for_encoder and is_union:
                 return _converted(step, functools.partial(Labeled, label_of(target)))
@@ -353,24 +353,36 @@ class Decoder:
         return self._named[key]
 
     def _enum(self, written: Node, wanted: Node, classes: list[Any], declared: Declared) -> Step:
+        uses_default = not self._for_encoder and wanted.get("default") in wanted["symbols"]
+
+        def make() -> Step:
+            known = self._symbols(wanted, classes, declared)
+            default = known[wanted["default"]] if uses_default else None
+            steps = [
+                known.get(symbol) or default or self._unreadable(f"{wanted['name']} has no symbol {symbol}")
+                for symbol in written["symbols"]
+            ]
+            return _choice("enum", steps)
+
+        return self._once((id(written), id(wanted), declared), make)
+
+    def _symbols(self, wanted: Node, classes: list[Any], declared: Declared) -> dict[str, Step]:
         members = members_of(classes[0], wanted["symbols"]) if len(classes) == 1 else {}
         takes_symbol = not declared.enums or declared.context.has_validator or declared.without_enums.takes(str)
         has_rival = len(declared.enums) > 1 or str in declared.types  # a bare symbol could become another class
+        lacking = {symbol for symbol in wanted["symbols"] if lacks_value(declared, symbol)}
 
-        def known(symbol: str) -> Step:
+        def step(symbol: str) -> Step:
             if symbol in members:
                 return _constant(members[symbol] if has_rival else symbol)
-            if takes_symbol:
+            if takes_symbol and symbol not in lacking:
                 return _constant(symbol)
-            return self._mismatch(
-                f"{declared.place} has no value for the symbol {symbol} of {wanted['name']}: give {declared} that"
-                " value, in a class with the enum's name"
-            )
+            advice = f"give {declared} that value" + (", in a class with the enum's name" if declared.enums else "")
+            reason = f"{declared.place} has no value for the symbol {symbol} of {wanted['name']}: {advice}"
+            is_tag = takes_symbol and len(lacking) < len(wanted["symbols"])  # a union's records may share an enum
+            return _failing(reason, SchemaMismatchError) if is_tag else self._mismatch(reason)
 
-        def make() -> Step:
-            return _enum(written, wanted, {s: known(s) for s in wanted["symbols"]}, not self._for_encoder)
-
-        return make() if declared.enums else self._once((id(written), id(wanted)), make)
+        return {symbol: step(symbol) for symbol in wanted["symbols"]}
 
     def _model(self, written: Node, wanted: Node | None, models: list[Model], declared: Declared) -> Step:
         def record(model: Model | None, values: Declared = UNDECLARED) -> Step:
@@ -415,7 +427,8 @@ class Decoder:
         found, drops = {target["name"] for target in targets.values()}, len(targets) < len(fields)
         for field in [field for field in wanted["fields"] if field["name"] not in found] if wanted else ():
             if "default" not in field:
-                return _failing(f"the reader's field {field['name']} has no default, and the writer's schema lacks it")
+                reason = f"the reader's field {field['name']} has no default, and the writer's schema lacks it"
+                return self._unreadable(reason)
             if not self._for_encoder:
                 key, declared = places[field["name"]]
                 fields.append((key, self._default(field, declared)))

@@ -221,17 +221,27 @@ def _rank(node: Node) -> int:
     return 3 if logical_class(node) else {"double": 1, "float": 2}.get(node["type"], 0)
 
 
-def _record_chooser(records: list[Node], prefers_exact: bool) -> Callable[[Any], str | None]:
-    """Returns a function that finds the only record that fits a dict's keys."""
-    shapes = []
+def _record_chooser(schema: AvroSchema, records: list[Node], prefers_exact: bool) -> Callable[[Any], str | None]:
+    """Returns a function that finds the only record that fits a dict's keys and symbols."""
+    shapes, symbols = [], {}
     for record in records:
-        required = {field["name"] for field in record["fields"] if "default" not in field}
-        shapes.append((record["name"], required, {field["name"] for field in record["fields"]}))
+        types = {field["name"]: schema.node(field["type"]) for field in record["fields"]}
+        nullable = {key for key, node in types.items() if "null" in map(label_of, schema.branches(node))}
+        required = {field["name"] for field in record["fields"] if "default" not in field} - nullable
+        shapes.append((record["name"], required, set(types)))
+        symbols[record["name"]] = {key: node["symbols"] for key, node in types.items() if node["type"] == "enum"}
 
-    def choose(keys: Any) -> str | None:
+    def has_symbols(value: Any, name: str) -> bool:
+        pairs = [(value[key], allowed) for key, allowed in symbols[name].items() if key in value]
+        return all(getattr(item, "value", item) in allowed for item, allowed in pairs)
+
+    def choose(value: Any) -> str | None:
+        keys = value.keys()
         found = [name for name, required, allowed in shapes if required <= keys <= allowed]
+        if len(found) > 1:
+            found = [name for name in found if has_symbols(value, name)] or found
         if len(found) > 1 and prefers_exact:
-            found = [name for name, _, allowed in shapes if keys == allowed] or found
+            found = [name for name, _, allowed in shapes if keys == allowed and name in found] or found
         if len(found) > 1:
             raise Mismatch(f"the value fits {' and '.join(found)}: pass a tuple of the record's name and the value")
         return found[0] if found else None
@@ -276,7 +286,9 @@ class _Union:
         is_pair = len(value) == 2 and isinstance(value[0], str) and value[0] in self._writers
         if is_pair and ("array" not in self._writers or value[0] in map(label_of, self._records)):  # or two strings
             return self._writers[value[0]](value[1])
-        return self._writers.get("array", self._refuse)(value)
+        if "array" not in self._writers:
+            raise Mismatch(f"a tuple must have a value after one of the names {', '.join(self._writers)}")
+        return self._writers["array"](value)
 
     def _pairs(self, classes: list[Any], nodes: list[Node], may_stay_plain: bool) -> Pairs:
         return Pairs(classes, list(map(self._schema.as_branch, nodes)), may_stay_plain)
@@ -286,7 +298,7 @@ class _Union:
             return self._writers[names[0]]
         raise Mismatch(
             f"cannot tell whether {kind} is {' or '.join(names or map(label_of, nodes))}: give the class a type's name,"
-            " add its type to the schema, or pass a tuple of the name and the value"
+            " add its type to the schema, or let to_dict return a tuple of the name and the value"
         )
 
     def _writer_for_model(self, model: Model) -> Write:
@@ -313,10 +325,10 @@ class _Union:
         ):  # in a class's record, it would come back as that class
             pairs = self._pairs(declared.models, records, True)
             records = [record for record in records if not pairs.classes_for(record["name"])]
-        choose = _record_chooser(records, prefers_exact=is_callers)
+        choose = _record_chooser(self._schema, records, prefers_exact=is_callers)
 
         def write(value: Any) -> bytes:
-            if name := records and choose(value.keys()):
+            if name := records and choose(value):
                 return self._writers[name](value)
             if not otherwise:
                 raise Mismatch(f"the value has the fields of none of {', '.join(map(label_of, self._records))}")

@@ -26,6 +26,7 @@ from ..errors import (
 )
 from ._http import SchemaRegistryError
 from ._lookups import Lookups
+from ._models import is_model, name_of
 from ._registry import SCHEMA_NOT_FOUND, Call, RegisteredSchema, Schema, SchemaRegistry, SchemaType
 from ._settings import read_settings
 
@@ -236,6 +237,8 @@ class SchemaDeserializer(Deserializer[T]):
     def __init__(self, registry: SchemaRegistry, into: object = None, from_dict: FromDict[T] | None = None) -> None:
         if into is not None and from_dict is not None:
             raise TypeError("pass either into or from_dict, not both")
+        if is_model(from_dict):  # a dataclass would take the dict and the context for its first two fields
+            raise TypeError(f"from_dict must be a function; for a class, pass into={name_of(from_dict)}")
         self._from_dict = _hook("from_dict", from_dict)
         self._registry = instance("registry", registry, SchemaRegistry)
         self._readers = Lookups(self._fetch, registry._settings["max.schemas.per.subject"])

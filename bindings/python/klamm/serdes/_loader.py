@@ -30,7 +30,7 @@ from ._models import (
     name_of,
     real_class,
 )
-from ._unions import has_tags, tags_of, unknown_tag
+from ._unions import has_tags, tags_of
 
 
 class LongNumber(float):
@@ -91,15 +91,13 @@ def _load_enum(kind: Any, value: Any) -> Any:
     return member
 
 
-def _model_chooser(declared: Declared, models: list[Model]) -> abc.Callable[[dict[str, Any]], Model | None]:
+def _model_chooser(models: list[Model]) -> abc.Callable[[dict[str, Any]], Model | None]:
     """Returns a function that finds the class of an object without a name. Trying each could take exponential time."""
     keys = {model: {key for field in model.fields for key in field.read_keys} for model in models}
     tags = tags_of(models, set().union(*keys.values()))
 
     def choose(value: dict[str, Any]) -> Model | None:
         tagged = [model for model in models if has_tags(value, tags.get(model, {}))]
-        if not tagged and not declared.mappings:
-            raise unknown_tag(value, tags.values(), declared)
         if tags and len(tagged) == 1:
             return tagged[0]
 
@@ -159,7 +157,9 @@ class Loader:
         if kind in LISTS:
             item, make = self.compile(parts[0] if parts else Declared()), list if kind is abc.Sequence else kind
             return lambda value: make(map(item, _checked(value, list)))
-        raise TypeError(f"{declared.place} cannot be {name_of(hint)}: use a pydantic class, or pass from_dict")
+        raise TypeError(
+            f"{declared.place} cannot be {name_of(hint)}: pass from_dict, or use a pydantic class that validates it"
+        )
 
     def _dict(self, keys: Declared, values: Declared) -> Convert:
         load_key, load_value = self.compile(keys), self.compile(values)
@@ -196,7 +196,7 @@ class Loader:
 
         # Avro's decoder has made the classes of a union's records, so a dict that is left is meant for a mapping.
         may_choose = models and (self._is_json or not declared.mappings)
-        choose = _model_chooser(declared, list(models))
+        choose = _model_chooser(list(models))
 
         def load(value: Any) -> Any:
             if type(value) in classes:

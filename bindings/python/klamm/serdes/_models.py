@@ -126,12 +126,18 @@ def dumper_for(kind: Any, mode: str) -> Convert:
 
 def is_list(kind: Any) -> bool:
     """Says whether the class is a list, a set, a deque, a NumPy vector or the like."""
-    return issubclass(kind, abc.Collection) and not issubclass(kind, (str, bytes, bytearray, abc.Mapping, enum.Enum))
+    is_table = hasattr(kind, "columns")  # a DataFrame iterates over the names of its columns
+    is_other = is_table or issubclass(kind, (str, bytes, bytearray, abc.Mapping, enum.Enum))
+    return issubclass(kind, abc.Collection) and not is_other
+
+
+def is_numeric(value: Any) -> bool:
+    """Says whether it is one of NumPy's numbers or booleans, or a vector of them."""
+    return getattr(getattr(value, "dtype", None), "kind", None) in ("b", "i", "u", "f")
 
 
 def items_of(value: Any) -> list[Any]:
-    is_numeric = getattr(getattr(value, "dtype", None), "kind", None) in ("b", "i", "u", "f")
-    return value.tolist() if is_numeric else list(value)  # tolist() is faster, but would turn times into integers
+    return value.tolist() if is_numeric(value) else list(value)  # tolist() is faster, but turns times into integers
 
 
 def text_of(value: Any) -> str | None:
@@ -293,7 +299,7 @@ class Declared:
             return True
 
         # pydantic converts more than we do.
-        if not self.context.owner or kind is NoneType:
+        if not self.context.owner or kind in (NoneType, uuid.UUID):
             return False
         if kind is str:
             return found is bytes or (found in NUMBERS and "coerce_numbers_to_str" in _settings_of(self.context.owner))

@@ -3,10 +3,10 @@ import contextlib
 import dataclasses
 import itertools
 from collections import abc
-from typing import Any, TypeAlias
+from types import NoneType
+from typing import Any, Literal, TypeAlias, get_args
 
-from ..errors import SchemaMismatchError
-from ._models import Declared, Model
+from ._models import Declared, Model, class_of
 
 Tags: TypeAlias = dict[str, tuple[Any, ...]]
 """The values that a class allows in its Literal fields, by their keys."""
@@ -57,6 +57,15 @@ def members_of(kind: Any, symbols: abc.Iterable[str]) -> dict[str, Any]:
     return members
 
 
+def lacks_value(declared: Declared, value: Any) -> bool:
+    """Says whether the annotation lists its values, as Literals or enums, and this one is not among them."""
+    hints = [hint for hint in declared.types if hint is not NoneType and hint not in declared.enums]
+    if declared.context.has_validator or any(class_of(hint) is not Literal for hint in hints):
+        return False
+    literals = [getattr(choice, "value", choice) for hint in hints for choice in get_args(hint)]
+    return value not in literals and not any(members_of(kind, [value]) for kind in declared.enums)
+
+
 def _fit(kind: Any, branch: Branch) -> int:
     found: abc.Mapping[str, Any]
     if isinstance(kind, Model):
@@ -92,9 +101,9 @@ def has_tags(value: dict[str, Any], tags: Tags) -> bool:
     return all(key not in value or value[key] in allowed for key, allowed in tags.items())
 
 
-def unknown_tag(value: dict[str, Any], tags: abc.Iterable[Tags], declared: Declared) -> SchemaMismatchError:
+def unknown_tag(value: dict[str, Any], tags: abc.Iterable[Tags], declared: Declared) -> str:
     found = {key: value[key] for known in tags for key in known if key in value}
-    return SchemaMismatchError(f"{declared.place} is {declared}, which has no class for the tag {found}: add one")
+    return f"{declared.place} is {declared}, which has no class for the tag {found}: add one"
 
 
 def no_class(name: str, declared: Declared) -> str:

@@ -5,36 +5,48 @@ import enum
 import functools
 import json
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, NoReturn, TypeVar, Union, overload
 
 from .._types import Config
 from ..errors import SchemaMismatchError
 from ._base import FromDict, Read, SchemaDeserializer, SchemaSerializer, ToDict, Write, parsing_schema
+from ._json_mismatches import Mismatches, branch_of
 from ._json_validator import Validator
 from ._loader import Loader, LongNumber
-from ._models import Declared, declared_by, dumper_for, is_list, is_model, is_pydantic, items_of, model_of, text_of
+from ._models import (
+    Declared,
+    declared_by,
+    dumper_for,
+    is_list,
+    is_model,
+    is_numeric,
+    is_pydantic,
+    items_of,
+    model_of,
+    text_of,
+)
 from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, SchemaRegistry, as_schema
-from ._unions import Branch, Pairs, no_class
+from ._unions import Pairs, no_class
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
 _T = TypeVar("_T")
-_TYPES = {dict: "object", list: "array", str: "string", int: "integer", float: "number", bool: "boolean"}
 
 
 def _plain(value: Any) -> Any:
     """Returns a substitute for a value that the json module does not know."""
     kind = value.__class__
-    if not is_model(kind):
-        if isinstance(value, enum.Enum):
-            return value.value
-        if hasattr(value, "dtype") and not value.shape:  # NumPy's numbers and booleans
-            return value.item()
-        if is_list(kind):
-            return items_of(value)
-        if text := text_of(value):
-            return text
-    return dumper_for(kind, "json")(value)
+    if is_model(kind) or issubclass(kind, Mapping):
+        return dumper_for(kind, "json")(value)
+    if isinstance(value, enum.Enum):
+        return value.value
+    if is_numeric(value) and not value.shape:
+        return value.item()
+    if is_list(kind) and not hasattr(kind, "keys"):  # a row of pandas would lose its keys
+        return items_of(value)
+    if (text := text_of(value)) and value == value:  # pandas' NaT is a datetime
+        return text
+    raise TypeError(f"JSON has no form for the class {kind.__name__}: convert it, or pass to_dict")
 
 
 def _parse_float(text: str) -> float:
@@ -53,38 +65,6 @@ def _parse_exactly(text: str) -> float:
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
 _decode = json.JSONDecoder(parse_float=_parse_float).decode  # takes NaN, which confluent-kafka writes
 _decode_exactly = json.JSONDecoder(parse_float=_parse_exactly).decode
-
-
-def _describes_one_class(schema: Any) -> bool:
-    return isinstance(schema, dict) and "properties" in schema and not schema.keys() & {"oneOf", "anyOf", "if"}
-
-
-def _resolved(schema: Any, root: Any) -> Any:
-    """Follows a reference within the document, and looks into a type that may also be null."""
-    with contextlib.suppress(LookupError, TypeError, ValueError, AttributeError):
-        if parts := schema.get("anyOf") or schema.get("oneOf"):
-            (schema,) = (part for part in parts if part.get("type") != "null")
-        if schema["$ref"].startswith("#"):
-            return functools.reduce(dict.__getitem__, schema["$ref"].split("/")[1:], root)
-    return schema
-
-
-def _mismatch(value: Any, declared: Declared, schema: Any, root: Any) -> str | None:
-    """Explains a failure if its cause is in the schema, and not in the value."""
-    schema = _resolved(schema, root)
-    if value is None or not isinstance(schema, dict):
-        return None
-    if schema.get("type") == _TYPES[type(value)] and not declared.takes(type(value)):
-        return f"{declared.place} is {declared}, but the schema has {schema['type']}: change the annotation"
-
-    parts = [(item, declared.items, schema.get("items")) for item in value] if type(value) is list else []
-    if type(value) is dict and len(declared.models) == 1 and _describes_one_class(schema) and "allOf" not in schema:
-        model, known = declared.models[0], schema["properties"]
-        if known and (reason := model.missing({*known, *value}) or model.forbidden(value.keys() & known)):
-            return reason
-        fields = [(key, field) for field in model.fields for key in field.read_keys if not field.has_path]
-        parts = [(value[key], field.declared, known.get(key)) for key, field in fields if key in value]
-    return next(filter(None, (_mismatch(*part, root) for part in parts)), None)
 
 
 def _refuse(reason: str, *_: object) -> NoReturn:
@@ -180,20 +160,22 @@ class JsonDeserializer(SchemaDeserializer[_T]):
             root = json.loads(writer.schema.text)
 
         is_union = len(declared.models) > 1 and declared.types == declared.members  # a RootModel chooses by itself
-        if is_union and root and _describes_one_class(root) and isinstance(title := root.get("title"), str):
-            branch = Branch(title, dict.fromkeys(root["properties"], ()))
-            hints = [model.hint for model in Pairs(declared.models, [branch], True).classes_for(title)]
+        if is_union and (branch := branch_of(root)):
+            hints = [model.hint for model in Pairs(declared.models, [branch], True).classes_for(branch.name)]
             if not hints and not declared.mappings:
-                return functools.partial(_refuse, no_class(title, declared))
+                return functools.partial(_refuse, no_class(branch.name, declared))
             declared = declared_by(Union[tuple(hints or declared.mappings)])
             parse = _parser(declared)
+        mismatches = Mismatches(root, declared)
 
         def read(data: bytes, header: bytes | None) -> Any:
             data = data.removeprefix(codecs.BOM_UTF8)
+            if mismatches.classless and (reason := mismatches.of_any_value(_decode(data.decode()))):
+                raise SchemaMismatchError(reason)
             try:
                 return parse(data)
             except (ValueError, TypeError) as error:
-                if reason := _mismatch(_decode(data.decode()), declared, root, root):
+                if reason := mismatches.of_failed_value(_decode(data.decode())):
                     raise SchemaMismatchError(reason) from error
                 raise
 

@@ -607,6 +607,8 @@ def test_to_dict_and_from_dict_convert_any_class(registry, carry, context, kind)
         writer(registry, schema).serialize(1 + 2j, context)
     with pytest.raises(TypeError, match="the value and a SerializationContext"):
         writer(registry, schema, dataclasses.asdict)
+    with pytest.raises(TypeError, match="into=Envelope"):
+        reader(registry, from_dict=Envelope)
 
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
@@ -651,6 +653,54 @@ def test_a_mismatch_keeps_the_position_and_an_invalid_value_is_a_bad_record(clus
     parallel = klamm.ParallelConsumer(config | {"group.id": context.topic}, value_deserializer=reader)
     with pytest.raises(errors.SchemaMismatchError):
         parallel.run([context.topic], print)
+
+
+def test_a_new_type_or_symbol_is_a_mismatch_although_the_readers_schema_fits_the_classes(registry, carry):
+    Row = model("pydantic", "Row", a=model("pydantic", "Paid", id=int) | Size)
+    old = [record("Paid", id="int"), SIZE]
+    writer = AvroSerializer(registry, record("Row", a=[old[0], record("New"), SIZE | {"symbols": ["S", "L", "XL"]}]))
+    for value in (("New", {}), "XL"):
+        with pytest.raises(errors.SchemaMismatchError, match="change your schema"):
+            carry(writer, {"a": value}, AvroDeserializer(registry, record("Row", a=old), into=Row))
+
+
+def test_an_avro_symbol_that_a_literal_lacks_is_a_mismatch(registry, carry):
+    schema = record("Row", a=SIZE)
+    reader = AvroDeserializer(registry, schema, into=model("pydantic", "Row", a=Literal["S"]))
+    with pytest.raises(errors.SchemaMismatchError, match="symbol L"):
+        carry(AvroSerializer(registry, schema), {"a": "L"}, reader)
+    with pytest.raises(errors.SchemaMismatchError, match="symbol S"):
+        AvroDeserializer(registry, schema, into=model("pydantic", "Row", a=Literal["s", "l"]))
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_json_tag_or_symbol_is_a_mismatch_only_if_its_schema_allows_it(registry, carry, style):
+    Cat, Dog, Fish = (model(style, name, kind=Literal[name]) for name in ("Cat", "Dog", "Fish"))
+    schema = model("pydantic", "Home", pet=Cat | Dog | Fish, size=Literal["S", "XL"]).model_json_schema()
+    writer = JsonSerializer(registry, schema)
+    reader = JsonDeserializer(registry, into=model(style, "Home", pet=Cat | Dog, size=Size))
+    for kind, size in (("Fish", "S"), ("Cat", "XL")):
+        with pytest.raises(errors.SchemaMismatchError):
+            carry(writer, {"pet": {"kind": kind}, "size": size}, reader)
+    for kind, size in (("Dgo", "S"), (None, "S"), ("Cat", "?")):
+        with pytest.raises(errors.SerializationError):
+            carry(writer, {"pet": {"kind": kind}, "size": size}, reader)
+
+
+def test_a_new_class_in_a_json_schemas_union_does_not_become_an_old_one(registry, carry):
+    Paid, Lost = model("pydantic", "Paid", id=int), model("pydantic", "Lost", place=str)
+    Refund = model("pydantic", "Refund", id=int, why=str)
+    writer = JsonSerializer(registry, pydantic.TypeAdapter(Paid | Lost | Refund).json_schema())
+    reader = JsonDeserializer(registry, into=Paid | Lost)
+    assert carry(writer, Paid(id=1), reader) == Paid(id=1)
+    with pytest.raises(errors.SchemaMismatchError, match="the name of Refund"):
+        carry(writer, Refund(id=1, why=""), reader)
+
+
+def test_a_dict_finds_its_record_by_its_symbols_and_without_its_nulls(registry, context):
+    tags = {name: {"type": "enum", "name": f"{name}Tag", "symbols": [name]} for name in ("Cat", "Dog")}
+    writer = AvroSerializer(registry, [record(name, kind=tags[name], age=["null", "int"]) for name in tags])
+    assert writer.serialize({"kind": "Dog"}, context)[5:] == b"\2\0\0"
 
 
 def test_pydantic_validates_the_json_of_a_unions_class(registry, carry):
@@ -805,7 +855,16 @@ def test_protobuf_indexes_may_count_groups(registry, context, register, messages
     assert ProtobufDeserializer(registry, Line).deserialize(data, context) == Line()
 
 
-@pytest.mark.parametrize("value", [pydantic.SecretStr("a"), math.nan, {math.inf}, "\ud800"])
+class LabeledRow(collections.UserList):
+    """Like a row in pandas, it iterates over its values."""
+
+    def keys(self):
+        return ["a"]
+
+
+@pytest.mark.parametrize(
+    "value", [pydantic.SecretStr("a"), math.nan, {math.inf}, "\ud800", numpy.datetime64(1, "ns"), LabeledRow([1])]
+)
 def test_json_refuses_a_value_that_it_cannot_write(registry, context, value):
     Row, writer = model("dataclass", "Row", a=Any), JsonSerializer(registry, {})
     assert writer.serialize(Row(a={1: numpy.ones(1) > 0}), context)[5:] == b'{"a":{"1":[true]}}'

@@ -187,16 +187,21 @@ def test_an_exception_in_the_callback_loses_no_record(jobs):
 
 
 @table("settings", [{}, EXPLICIT], ids=["implicit", "explicit"])
-def test_a_bad_record_is_released_unless_it_is_rejected(jobs, settings):
+@pytest.mark.parametrize("failure", [ValueError, errors.SchemaMismatchError])
+def test_a_bad_record_is_released_unless_it_is_rejected(jobs, settings, failure):
+    def deserialize(data):
+        if data == b"3":
+            raise failure("three")
+
     seen = []
-    with jobs.worker(settings=settings, value_deserializer=lambda data: 1 / (int(data) - 3)) as consumer:
+    with jobs.worker(settings=settings, value_deserializer=deserialize) as consumer:
         for _ in range(3 if settings else 4):
             try:
                 records = consumer.poll(60)
                 seen.append(offsets(records))
                 for record in records if settings else ():
                     consumer.acknowledge(record)
-            except errors.RecordDeserializationError as error:
+            except (errors.RecordDeserializationError, errors.SchemaMismatchError) as error:
                 seen.append((error.record.value, error.record.delivery_count))
                 if settings:
                     consumer.acknowledge(error.record, AcknowledgeType.REJECT)
