@@ -221,14 +221,20 @@ def _rank(node: Node) -> int:
     return 3 if logical_class(node) else {"double": 1, "float": 2}.get(node["type"], 0)
 
 
-def _record_chooser(schema: AvroSchema, records: list[Node], prefers_exact: bool) -> Callable[[Any], str | None]:
-    """Returns a function that finds the only record that fits a dict's keys and symbols."""
-    shapes, symbols = [], {}
+def _record_chooser(
+    schema: AvroSchema, records: list[Node], prefers_exact: bool, fills_nulls: bool
+) -> Callable[[Any], str | None]:
+    """Returns a function that finds the only record that fits a dict's keys and symbols.
+
+    With `fills_nulls`, a dict may omit a nullable field that has no default.
+    """
+    shapes, lenient_shapes, symbols = [], [], {}
     for record in records:
         types = {field["name"]: schema.node(field["type"]) for field in record["fields"]}
+        required = {field["name"] for field in record["fields"] if "default" not in field}
         nullable = {key for key, node in types.items() if "null" in map(label_of, schema.branches(node))}
-        required = {field["name"] for field in record["fields"] if "default" not in field} - nullable
         shapes.append((record["name"], required, set(types)))
+        lenient_shapes.append((record["name"], required - nullable, set(types)))
         symbols[record["name"]] = {key: node["symbols"] for key, node in types.items() if node["type"] == "enum"}
 
     def has_symbols(value: Any, name: str) -> bool:
@@ -238,6 +244,8 @@ def _record_chooser(schema: AvroSchema, records: list[Node], prefers_exact: bool
     def choose(value: Any) -> str | None:
         keys = value.keys()
         found = [name for name, required, allowed in shapes if required <= keys <= allowed]
+        if fills_nulls and not (found and prefers_exact):
+            found = [name for name, required, allowed in lenient_shapes if required <= keys <= allowed]
         if len(found) > 1:
             found = [name for name in found if has_symbols(value, name)] or found
         if len(found) > 1 and prefers_exact:
@@ -325,7 +333,7 @@ class _Union:
         ):  # in a class's record, it would come back as that class
             pairs = self._pairs(declared.models, records, True)
             records = [record for record in records if not pairs.classes_for(record["name"])]
-        choose = _record_chooser(self._schema, records, prefers_exact=is_callers)
+        choose = _record_chooser(self._schema, records, prefers_exact=is_callers, fills_nulls=not otherwise)
 
         def write(value: Any) -> bytes:
             if name := records and choose(value):

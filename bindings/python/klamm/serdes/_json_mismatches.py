@@ -1,6 +1,8 @@
 """Tells a JSON value that the classes cannot hold from a bad one, by asking whether its schema allows it."""
 import contextlib
 import functools
+import itertools
+from collections.abc import Iterable
 from types import NoneType
 from typing import Any, TypeAlias
 
@@ -37,8 +39,10 @@ class Mismatches:
 
     def of_any_value(self, value: Any) -> str | None:
         """Explains why a value that a class would take may be meant for a class that is missing."""
-        for part in self.classless:
-            if type(value) is dict and value.keys() <= part["properties"].keys() and self._fits(value, part):
+        members = self._fitting(value, self._root) if type(value) is dict else []
+        members = [part for part in members if value.keys() <= part.get("properties", {}).keys()]
+        for part in [part for part in members if len(part.get("properties", ())) == len(value)] or members:
+            if part in self.classless:
                 return no_class(part["title"], self._declared)
         return None
 
@@ -66,7 +70,7 @@ class Mismatches:
         return [member for member in self._members(part) if self._fits(value, member)]
 
     def _fits(self, value: Any, part: Part) -> bool:
-        """Checks types, listed values and required keys, down to an object's scalars."""
+        """Checks the type and the listed values. Of an object, it checks only the required keys and the tags."""
         found = _TYPES[type(value)]
         allowed, listed = part.get("type", found), _listed(part)
         has_type = found in allowed or (found == "integer" and "number" in allowed)
@@ -75,9 +79,9 @@ class Mismatches:
         if found != "object":
             return True
         known = part.get("properties", {})
-        scalars = [key for key in value.keys() & known if not isinstance(value[key], (dict, list))]
+        tags = [key for key in value.keys() & known if all(map(_listed, self._members(known[key])))]
         has_required = all(key in value for key in part.get("required", ()))
-        return has_required and all(self._fitting(value[key], known[key]) for key in scalars)
+        return has_required and all(self._fitting(value[key], known[key]) for key in tags)
 
     def _explain(self, value: Any, declared: Declared, schema: Any) -> str | None:
         if value is None or not (fitting := self._fitting(value, schema)):
@@ -89,7 +93,10 @@ class Mismatches:
             return f"{declared.place} is {declared}, but the schema also has {value!r}: add that value"
 
         if type(value) is list:
-            return next(filter(None, (self._explain(item, declared.items, part.get("items")) for item in value)), None)
+            return self._first((item, declared.items, part.get("items")) for item in value)
+        if type(value) is dict and not declared.models:
+            known, others = part.get("properties", {}), part.get("additionalProperties")
+            return self._first((item, declared.values, known.get(key, others)) for key, item in value.items())
         if type(value) is not dict or declared.mappings or declared.context.has_validator:
             return None
         tags = tags_of(declared.models, value)
@@ -103,5 +110,7 @@ class Mismatches:
         if known and (reason := model.missing({*known, *value}) or model.forbidden(value.keys() & known)):
             return reason
         fields = [(key, field) for field in model.fields for key in field.read_keys if not field.has_path]
-        reasons = (self._explain(value[key], field.declared, known.get(key)) for key, field in fields if key in value)
-        return next(filter(None, reasons), None)
+        return self._first((value[key], field.declared, known.get(key)) for key, field in fields if key in value)
+
+    def _first(self, parts: Iterable[tuple[Any, Declared, Any]]) -> str | None:
+        return next(filter(None, itertools.starmap(self._explain, parts)), None)

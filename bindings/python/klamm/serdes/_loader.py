@@ -179,10 +179,13 @@ class Loader:
                         arguments[name] = convert(value[name])
                     except (ValueError, ArithmeticError) as error:
                         raise in_field(name, error) from None
+            if model.kind is dict and (missing := required - arguments.keys()):  # dict() would not complain
+                raise Mismatch(f"the field {min(missing)!r} is missing")
             return model.kind(**arguments)
 
         self._models[model] = load  # a field may have this type
         fields = [(field.name, self.compile(field.declared)) for field in model.fields if field.read_keys]
+        required = {field.name for field in model.fields if field.is_required}
         return load
 
     def _union(self, declared: Declared) -> Convert:

@@ -96,6 +96,10 @@ def _is_only_for_json(serializer: Any) -> bool:
     return str(getattr(serializer, "when_used", "")).startswith("json")
 
 
+def _leaves_input_to_pydantic(item: Any) -> bool:
+    return type(item).__name__ == "AfterValidator" or isinstance(getattr(item, "discriminator", None), str)
+
+
 def _settings_of(owner: Any) -> Any:
     return getattr(owner, "model_config", None) or getattr(owner, "__pydantic_config__", {})
 
@@ -222,7 +226,7 @@ class Declared:
         for item in metadata:
             if hasattr(item, "when_used"):
                 self.context = self.context.adding(False, not _is_only_for_json(item))
-            elif hasattr(item, "__get_pydantic_core_schema__") and type(item).__name__ != "AfterValidator":
+            elif hasattr(item, "__get_pydantic_core_schema__") and not _leaves_input_to_pydantic(item):
                 self.context = self.context.adding(True, False)
 
     def __str__(self) -> str:
@@ -374,10 +378,14 @@ class Model:
             return {}
         return {name: _substituted(hint, _type_arguments(self.hint)) for name, hint in hints.items()}
 
+    def _requires(self, key: str, hint: Any) -> bool:
+        """A TypedDict itself overlooks a NotRequired in a string annotation."""
+        return key in class_of(self.hint).__required_keys__ and getattr(class_of(hint), "_name", "") != "NotRequired"
+
     def _annotated_fields(self) -> list[Field]:
         hints, fields = self._annotations(), []
         if self.kind is dict:
-            return [self._field(name, hint, False, []) for name, hint in hints.items()]
+            return [self._field(name, hint, self._requires(name, hint), []) for name, hint in hints.items()]
         for field in dataclasses.fields(self.kind):
             infos = [field.default] if hasattr(field.default, "is_required") else []  # pydantic.Field() as the default
             has_default = not infos and field.default is not field.default_factory  # otherwise both are MISSING

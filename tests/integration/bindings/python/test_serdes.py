@@ -451,6 +451,10 @@ def test_a_typed_dict_comes_back_without_the_keys_that_it_lacked(registry, carry
     row = Row(options={"size": Size.SMALL})
     assert carry(AvroSerializer(registry, schema), row, AvroDeserializer(registry, into=Row)) == row
 
+    reader = AvroDeserializer(registry, into=model(style, "Row", options=TypedDict("Options", {"seed": int})))
+    with pytest.raises(errors.SerializationError, match="seed"):
+        carry(AvroSerializer(registry, schema), row, reader)
+
 
 @pytest.mark.parametrize("style", ["dataclass", "pydantic"])
 def test_avro_writes_a_unions_class_among_swapped_excluded_and_computed_fields(registry, carry, style):
@@ -687,9 +691,18 @@ def test_a_json_tag_or_symbol_is_a_mismatch_only_if_its_schema_allows_it(registr
             carry(writer, {"pet": {"kind": kind}, "size": size}, reader)
 
 
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_new_json_tag_is_a_mismatch_inside_a_dict_and_beside_a_wrong_type(registry, carry, style):
+    Cat, Dog, Fish = (model(style, name, kind=Literal[name], price=float) for name in ("Cat", "Dog", "Fish"))
+    writer = JsonSerializer(registry, model("pydantic", "Home", pets=dict[str, Cat | Dog | Fish]).model_json_schema())
+    Home = model(style, "Home", pets=dict[str, Annotated[Cat | Dog, pydantic.Discriminator("kind")]])
+    with pytest.raises(errors.SchemaMismatchError, match="no class for the tag"):
+        carry(writer, {"pets": {"a": Fish(kind="Fish", price=Decimal(1))}}, JsonDeserializer(registry, into=Home))
+
+
 def test_a_new_class_in_a_json_schemas_union_does_not_become_an_old_one(registry, carry):
     Paid, Lost = model("pydantic", "Paid", id=int), model("pydantic", "Lost", place=str)
-    Refund = model("pydantic", "Refund", id=int, why=str)
+    Refund = model("pydantic", "Refund", id=int, why=(str, ""))
     writer = JsonSerializer(registry, pydantic.TypeAdapter(Paid | Lost | Refund).json_schema())
     reader = JsonDeserializer(registry, into=Paid | Lost)
     assert carry(writer, Paid(id=1), reader) == Paid(id=1)
@@ -701,6 +714,10 @@ def test_a_dict_finds_its_record_by_its_symbols_and_without_its_nulls(registry, 
     tags = {name: {"type": "enum", "name": f"{name}Tag", "symbols": [name]} for name in ("Cat", "Dog")}
     writer = AvroSerializer(registry, [record(name, kind=tags[name], age=["null", "int"]) for name in tags])
     assert writer.serialize({"kind": "Dog"}, context)[5:] == b"\2\0\0"
+
+    nullable = record("Nullable", age=["null", "int"])
+    for number, rival in enumerate([record("Default", age=("int", 0)), {"type": "map", "values": "int"}]):
+        assert AvroSerializer(registry, [nullable, rival]).serialize({}, SerializationContext(f"e{number}"))[5] == 2
 
 
 def test_pydantic_validates_the_json_of_a_unions_class(registry, carry):
