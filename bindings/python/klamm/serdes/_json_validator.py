@@ -14,22 +14,11 @@ with needs_extra("json"):
 
 _ROOT = "https://schema.invalid/"  # relative names need a base
 _DRAFT_7 = "http://json-schema.org/draft-07/schema#"
-_MAX_VALUE_LEVELS = 127  # the limit of the library's parser
 _MAX_PATTERN_BYTES = 64 << 20
 _DRAFT_URL = re.compile(r"https?://json-schema\.org/(draft-0[3467]|draft/2019-09|draft/2020-12)/schema#?")
 _URL_PARTS = re.compile(r"(\w+://\[[\w:.]+\]|)([^#]*)(#?)(.*)", re.DOTALL)
 _LONE_PERCENT = re.compile(r"%(?![0-9A-Fa-f]{2})")
 _WITH_NAMES = {"properties", "patternProperties", "dependencies", "dependentSchemas", "definitions", "$defs"}
-
-
-def _check_depth(value: Any) -> None:
-    values = [value]
-    for _ in range(_MAX_VALUE_LEVELS + 1):
-        containers = [item.values() if type(item) is dict else item for item in values if type(item) in (dict, list)]
-        if not containers:
-            return
-        values = [item for container in containers for item in container]
-    raise ValueError(f"the JSON is more than {_MAX_VALUE_LEVELS} levels deep")
 
 
 def _text_at(schema: Any, keyword: str) -> str:
@@ -152,8 +141,7 @@ class Validator:
         )
 
     def validate(self, text: str) -> None:
-        """Raises ValueError if the JSON does not match, or is too deep."""
-        _check_depth(json.loads(text))
+        """Raises ValueError if the JSON does not match, or has more than the 127 levels that the library parses."""
         if self._validator.is_valid(text):
             return
         try:

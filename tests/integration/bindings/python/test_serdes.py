@@ -1013,7 +1013,7 @@ def test_json_validation_handles_recursive_unions_up_to_the_depth_limit(registry
             assert pool.submit(write, 127, 1).result()
             with pytest.raises(errors.SerializationError, match=r"at \$.term: "):
                 pool.submit(write, 127, "one").result()
-            with pytest.raises(errors.SerializationError, match="more than 127 levels"):
+            with pytest.raises(errors.SerializationError, match="recursion limit exceeded"):
                 pool.submit(write, 128, 1).result()
     finally:
         threading.stack_size(usual_size)
