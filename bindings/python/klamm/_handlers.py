@@ -68,8 +68,9 @@ def _least_blaming(error: BaseException) -> BaseException:
 def _ends_run(error: BaseException) -> bool:
     if isinstance(error, RuntimeError) and getattr(threading, "_SHUTTING_DOWN", False):
         return b"shutdown" in _describe(error)[1]  # executors refuse work once the main thread ends, before atexit
-    is_programs = isinstance(error, (errors.RegistryAccessError, errors.SchemaMismatchError))
-    return is_programs or not isinstance(error, (Exception, asyncio.CancelledError))
+    if isinstance(error, (errors.RegistryAccessError, errors.SchemaMismatchError)):
+        return True  # otherwise good records would count as failed
+    return not isinstance(error, (Exception, asyncio.CancelledError))
 
 
 class AttemptSource(Protocol):

@@ -328,11 +328,13 @@ class _Union:
         records, declared, otherwise = self._records, self._declared, self._writers.get("map")
         if not otherwise and len(records) < 2:
             return self._writers[label_of(records[0])] if records else self._refuse
-        if (
-            is_callers and declared.mappings and declared.models
-        ):  # in a class's record, it would come back as that class
+
+        # A dict that is written as a class's record would come back as that class.
+        if is_callers and declared.mappings and declared.models:
             pairs = self._pairs(declared.models, records, True)
             records = [record for record in records if not pairs.classes_for(record["name"])]
+
+        # If we filled in nulls next to a map, a dict that is meant for the map could become a record.
         choose = _record_chooser(self._schema, records, prefers_exact=is_callers, fills_nulls=not otherwise)
 
         def write(value: Any) -> bytes:

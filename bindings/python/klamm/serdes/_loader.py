@@ -16,6 +16,7 @@ from ._models import (
     DATE,
     DATETIME,
     LISTS,
+    NUMBERS,
     SOURCES,
     Convert,
     Declared,
@@ -61,7 +62,7 @@ def _load_scalar(kind: Any, is_json: bool, value: Any) -> Any:
         raise expected(kind.__name__, value)
     if found is kind and type(value) is not LongNumber:
         return value
-    if kind in (int, float, decimal.Decimal):
+    if kind in NUMBERS:
         return _load_number(kind, value, is_json)
     if kind in (str, uuid.UUID):
         return uuid.UUID(bytes=value) if found is bytes else kind(value)
