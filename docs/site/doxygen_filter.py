@@ -14,7 +14,8 @@ FORMS = {
     "error.h": lambda row: f"  {row[1]} = {row[0]},  ///< {row[2]}: {row[5]}",
     "exceptions.h": lambda row: None
     if row[3] == "KafkaException"
-    else f"/// {row[2]}: {row[5]}\nusing {row[3]} = CodedException<ErrorCode::{row[1]}, {row[4]}>;",
+    else f"/// {row[2]}: {row[5]}\n"
+    f"class {row[3]} : public {'RetriableException' if row[4] == 'true' else 'KafkaException'} {{}};",
     "config_keys.h": lambda row: (
         f"/// {row[2]}: {row[8]}\n" f'inline constexpr ConfigKey<{row[4]}> {row[1]}{{"{row[2]}"}};'
     ),

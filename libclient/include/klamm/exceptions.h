@@ -57,74 +57,80 @@ class KLAMM_EXPORT InvalidOffsetException : public KafkaException {
  public:
   using KafkaException::KafkaException;
   /// Returns at least one partition if a consumer has thrown this. Later calls may report more.
-  [[nodiscard]] TopicPartitions partitions() const {
-    TopicPartitions partitions;
-    for (const auto& position : error().details().positions) partitions.push_back(position.first);
-    return partitions;
-  }
+  [[nodiscard]] TopicPartitions partitions() const;
 };
-
-template <ErrorCode Code, bool Retriable>
-class KLAMM_EXPORT CodedException;
 
 namespace detail {
-template <ErrorCode Code>
-using RetriableParent = std::conditional_t<Code == ErrorCode::BufferExhausted,
-                                           CodedException<ErrorCode::RequestTimedOut, true>, RetriableException>;
-template <ErrorCode Code>
-using PermanentParent =
-    std::conditional_t<Code == ErrorCode::OffsetOutOfRange || Code == ErrorCode::NoOffsetForPartition,
-                       InvalidOffsetException, KafkaException>;
-template <ErrorCode Code, bool Retriable>
-using ExceptionParent = std::conditional_t<Retriable, RetriableParent<Code>, PermanentParent<Code>>;
+template <bool Retriable>
+using ExceptionBase = std::conditional_t<Retriable, RetriableException, KafkaException>;
 }  // namespace detail
 
-/// The exception for one error code. Use the aliases below. As in Java, a BufferExhaustedException is also a
-/// TimeoutException.
-template <ErrorCode Code, bool Retriable>
-class KLAMM_EXPORT CodedException : public detail::ExceptionParent<Code, Retriable> {
- public:
-  explicit CodedException(Error error) : detail::ExceptionParent<Code, Retriable>(std::move(error)) {}
-
-  /// Returns the positions that the logs do not have.
-  [[nodiscard]] const std::map<TopicPartition, std::int64_t>& offsetOutOfRangePartitions() const noexcept
-    requires(Code == ErrorCode::OffsetOutOfRange)
-  {
-    return this->error().details().positions;
-  }
-  /// Returns the denied topics. As in Java, it is empty if the broker has refused a whole request.
-  [[nodiscard]] const std::set<std::string>& unauthorizedTopics() const noexcept
-    requires(Code == ErrorCode::TopicAuthorizationFailed)
-  {
-    return this->error().details().topics;
-  }
-  /// Returns the invalid names that a producer or consumer has used.
-  [[nodiscard]] const std::set<std::string>& invalidTopics() const noexcept
-    requires(Code == ErrorCode::InvalidTopicException)
-  {
-    return this->error().details().topics;
-  }
-  /// Returns how long to wait before trying again.
-  [[nodiscard]] std::int32_t throttleTimeMs() const noexcept
-    requires(Code == ErrorCode::ThrottlingQuotaExceeded)
-  {
-    return this->error().details().throttleTimeMs;
-  }
-};
-
+// NOLINTBEGIN(bugprone-macro-parentheses)
 #define KLAMM_ERROR(code, name, kafkaName, exception, retriable, sentence) \
-  using exception = CodedException<ErrorCode::name, retriable>;
+  class KLAMM_EXPORT exception : public detail::ExceptionBase<retriable> { \
+    using Base = detail::ExceptionBase<retriable>;                         \
+                                                                           \
+   public:                                                                 \
+    using Base::Base;                                                      \
+  };
 #define KLAMM_ERROR_AGAIN(code, name, kafkaName, exception, retriable, sentence)
 #include <klamm/errors.def>
 #undef KLAMM_ERROR
+// NOLINTEND(bugprone-macro-parentheses)
+
+/// buffer.memory stayed full for max.block.ms. As in Java, it is also a TimeoutException.
+class KLAMM_EXPORT BufferExhaustedException : public TimeoutException {
+ public:
+  using TimeoutException::TimeoutException;
+};
+
+/// The client is not authorized for a topic.
+class KLAMM_EXPORT TopicAuthorizationException : public KafkaException {
+ public:
+  using KafkaException::KafkaException;
+  /// Returns the denied topics. As in Java, it is empty if the broker has refused a whole request.
+  [[nodiscard]] const std::set<std::string>& unauthorizedTopics() const noexcept { return error().details().topics; }
+};
+
+/// A topic's name is not valid.
+class KLAMM_EXPORT InvalidTopicException : public KafkaException {
+ public:
+  using KafkaException::KafkaException;
+  /// Returns the invalid names that a producer or consumer has used.
+  [[nodiscard]] const std::set<std::string>& invalidTopics() const noexcept { return error().details().topics; }
+};
+
+/// The broker has refused a request that exceeds a quota.
+class KLAMM_EXPORT ThrottlingQuotaExceededException : public RetriableException {
+ public:
+  using RetriableException::RetriableException;
+  /// Returns how long to wait before trying again.
+  [[nodiscard]] std::int32_t throttleTimeMs() const noexcept { return error().details().throttleTimeMs; }
+};
+
+/// No offset is committed, and auto.offset.reset is none.
+class KLAMM_EXPORT NoOffsetForPartitionException : public InvalidOffsetException {
+ public:
+  using InvalidOffsetException::InvalidOffsetException;
+};
+
+/// An offset is outside the range of the log.
+class KLAMM_EXPORT OffsetOutOfRangeException : public InvalidOffsetException {
+ public:
+  using InvalidOffsetException::InvalidOffsetException;
+  /// Returns the positions that the logs do not have.
+  [[nodiscard]] const std::map<TopicPartition, std::int64_t>& offsetOutOfRangePartitions() const noexcept {
+    return error().details().positions;
+  }
+};
 
 /// A new leader lacks records that the consumer has read (KIP-320), and auto.offset.reset is none.
 class KLAMM_EXPORT LogTruncationException : public OffsetOutOfRangeException {
  public:
-  explicit LogTruncationException(Error error) : OffsetOutOfRangeException(std::move(error)) {}
+  using OffsetOutOfRangeException::OffsetOutOfRangeException;
   /// Returns the first offset at which each log differs from what was read. Seek there to miss no new record. A
   /// partition is absent if its leader cannot tell.
-  [[nodiscard]] OffsetMap divergentOffsets() const { return error().details().divergentOffsets.value_or(OffsetMap()); }
+  [[nodiscard]] OffsetMap divergentOffsets() const;
 };
 
 /// Throws the exception for the error's code, which must not be None.

@@ -2,6 +2,16 @@
 
 namespace klamm {
 
+TopicPartitions InvalidOffsetException::partitions() const {
+  TopicPartitions partitions;
+  for (const auto& position : error().details().positions) partitions.push_back(position.first);
+  return partitions;
+}
+
+OffsetMap LogTruncationException::divergentOffsets() const {
+  return error().details().divergentOffsets.value_or(OffsetMap());
+}
+
 void throwError(Error error) {
   if (error.code() == ErrorCode::OffsetOutOfRange && error.details().divergentOffsets)
     throw LogTruncationException(std::move(error));

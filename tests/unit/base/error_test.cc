@@ -1,5 +1,10 @@
+#include <cxxabi.h>
 #include <gtest/gtest.h>
+#include <klamm/exceptions.h>
 
+#include <cstdlib>
+#include <string>
+#include <typeinfo>
 #include <vector>
 
 #include "base/result.h"
@@ -33,6 +38,25 @@ TEST(Error, PrintsReadablyInTestFailures) {
   EXPECT_EQ(testing::PrintToString(std::vector{ErrorCode::None}), "{ NONE (0) }");
   EXPECT_EQ(testing::PrintToString(Error(ErrorCode::TopicAlreadyExists, "Topic 'x' already exists.")),
             "Topic 'x' already exists. (TOPIC_ALREADY_EXISTS)");
+}
+
+/// Checks the type's name as terminate(), GoogleTest and crash reporters print it.
+void expectThrownAs(ErrorCode code, const std::string& className) {
+  try {
+    throwError(code);
+  } catch (const KafkaException& thrown) {
+    char* const name = abi::__cxa_demangle(typeid(thrown).name(), nullptr, nullptr, nullptr);
+    EXPECT_EQ(name, "klamm::" + className);
+    std::free(name);
+    EXPECT_EQ(dynamic_cast<const RetriableException*>(&thrown) != nullptr, isRetriable(code)) << className;
+  }
+}
+
+TEST(Error, EachExceptionHasItsOwnNameAndTheRightBase) {
+#define KLAMM_ERROR(code, name, kafkaName, exception, isRetriable, sentence) \
+  expectThrownAs(ErrorCode::name, #exception);
+#include <klamm/errors.def>
+#undef KLAMM_ERROR
 }
 
 TEST(Error, LooksUpEveryCodeByNumber) {
