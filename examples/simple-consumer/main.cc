@@ -26,7 +26,7 @@ int main(int argc, char** argv) {
       for (const auto& record : records) {
         const std::string_view value = record.value.value_or("(null)");
         std::printf("%.*s\n", static_cast<int>(value.size()), value.data());
-        printed[{std::string(record.topic), record.partition}] = {.offset = record.offset + 1};
+        printed[record.topicPartition()] = {.offset = record.offset + 1};
         ++seen;
         if (seen == wanted) break;
       }

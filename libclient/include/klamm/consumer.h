@@ -141,12 +141,26 @@ class Consumer {
   void commitSync(Millis timeout);
   void commitSync(OffsetMap offsets);
   void commitSync(OffsetMap offsets, Millis timeout);
+  /// Commits the offset after `record`, with its leader epoch. That also covers the partition's earlier records.
+  template <class RecordKey, class RecordValue>
+  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record) {
+    commitSync(offsetAfter(record));
+  }
+  template <class RecordKey, class RecordValue>
+  void commitSync(const ConsumerRecord<RecordKey, RecordValue>& record, Millis timeout) {
+    commitSync(offsetAfter(record), timeout);
+  }
 
   /// Commits offsets without waiting or retrying. Commits reach the broker in call order. Their callbacks run in the
   /// same order, inside a later poll(), commitSync(), commitAsync() or close(). While 10,000 commits are pending, each
   /// call pauses for 1 ms.
   void commitAsync(CommitCallback callback = {});
   void commitAsync(OffsetMap offsets, CommitCallback callback = {});
+  /// Commits the same offset as commitSync(record).
+  template <class RecordKey, class RecordValue>
+  void commitAsync(const ConsumerRecord<RecordKey, RecordValue>& record, CommitCallback callback = {}) {
+    commitAsync(offsetAfter(record), std::move(callback));
+  }
 
   /// Sets the offset from which the next poll() reads a partition.
   void seek(const TopicPartition& partition, std::int64_t offset);
@@ -274,6 +288,10 @@ class Consumer {
   friend class detail::TransformLoop;
   friend struct detail::LoopAccess;
 
+  template <class Record>
+  [[nodiscard]] static OffsetMap offsetAfter(const Record& record) {
+    return {{record.topicPartition(), {.offset = record.offset + 1, .leaderEpoch = record.leaderEpoch}}};
+  }
   void installInterceptors(std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors, const Config& config);
   [[nodiscard]] ConsumerRecords<K, V> pollWith(Millis timeout, const detail::PollOptions& options);
   [[nodiscard]] ConsumerRecords<K, V> pollAndDeserialize(Millis timeout, detail::PollOptions options);

@@ -78,6 +78,8 @@ struct ConsumerRecord {
   std::optional<std::int32_t> leaderEpoch = {};
   detail::RecordSource source = {};  ///< for the library's use
 
+  /// Returns the record's partition, with a copy of the topic's name.
+  [[nodiscard]] TopicPartition topicPartition() const { return {std::string(topic), partition}; }
   /// Return the key and the value as they are stored in the topic, or std::nullopt for null.
   [[nodiscard]] std::optional<BytesView> serializedKey() const noexcept;
   [[nodiscard]] std::optional<BytesView> serializedValue() const noexcept;
@@ -161,7 +163,7 @@ std::optional<BytesView> ConsumerRecord<K, V>::serializedValue() const noexcept 
 inline RecordDeserializationException::RecordDeserializationException(const Record& record, SerializationRole origin,
                                                                       std::string_view reason)
     : SerializationException(errorOf(record, origin, reason)),
-      partition_{std::string(record.topic), record.partition},
+      partition_(record.topicPartition()),
       record_(record),
       origin_(origin) {}
 
@@ -169,7 +171,7 @@ inline Error RecordDeserializationException::errorOf(const Record& record, Seria
                                                      std::string_view reason) {
   std::string text =
       origin == SerializationRole::Key ? "cannot deserialize the key of " : "cannot deserialize the value of ";
-  text += TopicPartition{std::string(record.topic), record.partition}.toString();
+  text += record.topicPartition().toString();
   text += " at offset " + std::to_string(record.offset);
   constexpr std::string_view kCode = " (SERIALIZATION_FAILED)";  // message() adds it again
   if (reason.ends_with(kCode)) reason.remove_suffix(kCode.size());

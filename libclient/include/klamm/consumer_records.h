@@ -62,13 +62,14 @@ class ConsumerRecords {
       : data_(std::move(data)), decoded_(std::move(decoded)) {}
 
   [[nodiscard]] Iterator begin() const& noexcept { return read().iteratorAt(0, 0); }
-  [[nodiscard]] Iterator end() const& noexcept { return iteratorAt(data_.partitions.size(), size()); }
+  [[nodiscard]] Iterator end() const& noexcept { return iteratorAt(data_.partitions.size(), total()); }
   [[nodiscard]] MutableIterator begin() & noexcept { return asMutable(std::as_const(*this).begin()); }
   [[nodiscard]] MutableIterator end() & noexcept { return asMutable(std::as_const(*this).end()); }
   void begin() const&& = delete;
   void end() const&& = delete;
 
-  [[nodiscard]] std::size_t count() const noexcept { return read().size(); }
+  [[nodiscard]] std::size_t count() const noexcept { return read().total(); }
+  [[nodiscard]] std::size_t size() const noexcept { return count(); }
   [[nodiscard]] bool isEmpty() const noexcept { return count() == 0; }
   [[nodiscard]] bool empty() const noexcept { return count() == 0; }
 
@@ -90,7 +91,8 @@ class ConsumerRecords {
     if (data_.readState) data_.readState->store(detail::ReadState::Read, std::memory_order_relaxed);
     return *this;
   }
-  [[nodiscard]] std::size_t size() const noexcept { return data_.partitions.empty() ? 0 : data_.count; }
+  /// Like size(), but does not count as reading the result.
+  [[nodiscard]] std::size_t total() const noexcept { return data_.partitions.empty() ? 0 : data_.count; }
   /// Returns an iterator to the record number `index`, with which `partition` starts.
   [[nodiscard]] Iterator iteratorAt(std::size_t partition, std::size_t index) const noexcept;
   [[nodiscard]] static MutableIterator asMutable(Iterator at) noexcept;

@@ -1,3 +1,4 @@
+#include <klamm/consumer.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -272,6 +273,27 @@ TEST(NetworkConsumer, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
   ASSERT_FALSE(fixture.backend->groupMetadata(metadata));
   EXPECT_EQ(metadata.memberId, "m1");
   EXPECT_EQ(metadata.generationId, 1);
+}
+
+TEST(NetworkConsumer, CommittingARecordCommitsTheNextOffsetWithItsEpoch) {
+  ConsumerSettings settings = earliest();
+  settings.autoCommit = false;
+  ConsumerFixture fixture(settings);
+  fixture.broker.append(kT0, 3);
+  Consumer<std::string, std::string> consumer(std::move(fixture.backend));
+  consumer.subscribe({"t"});
+  ConsumerRecords<std::string, std::string> records;
+  for (int polls = 0; polls < 20 && records.empty(); ++polls) records = consumer.poll(Millis(0));
+  ASSERT_EQ(records.size(), 3U);
+
+  auto record = records.begin();
+  EXPECT_EQ(record->topicPartition(), kT0);
+  bool wasCalled = false;
+  consumer.commitAsync(*record, [&](const auto&, const Error& error) { wasCalled = !error; });
+  consumer.commitSync(*++record);
+  consumer.commitSync(*++record, std::chrono::seconds(10));
+  EXPECT_TRUE(wasCalled);
+  EXPECT_EQ(fixture.broker.commits, (std::vector<OffsetMap>{{{kT0, {1, 5}}}, {{kT0, {2, 5}}}, {{kT0, {3, 5}}}}));
 }
 
 TEST(NetworkConsumer, ACommittedOffsetAtEitherEndOfTheLogOverridesEveryResetPolicy) {

@@ -210,9 +210,9 @@ void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>&
     } catch (const WakeupException&) {
       throw;
     } catch (const RegistryUnavailableException& thrown) {
-      throw AtRecord(thrown, {std::string(record.topic), record.partition}, record.offset);
+      throw AtRecord(thrown, record.topicPartition(), record.offset);
     } catch (const RegistryAccessException& thrown) {
-      throw AtRecord(thrown, {std::string(record.topic), record.partition}, record.offset);
+      throw AtRecord(thrown, record.topicPartition(), record.offset);
     } catch (const std::exception& thrown) {
       std::throw_with_nested(RecordDeserializationException(record, role, thrown.what()));
     } catch (...) {
