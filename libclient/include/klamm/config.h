@@ -15,6 +15,7 @@
 #include <initializer_list>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -92,6 +93,13 @@ class KLAMM_EXPORT Config {
   Config() = default;
   /// Calls set() for each property. Throws one ConfigException that lists all invalid values.
   Config(std::initializer_list<std::pair<std::string_view, ConfigValue>> properties);
+  /// Does the same for a map of strings, such as a std::map or a std::unordered_map.
+  template <class StringMap>
+    requires(std::convertible_to<const typename StringMap::key_type&, std::string_view> &&
+             std::convertible_to<const typename StringMap::mapped_type&, std::string_view>)
+  Config(const StringMap& properties) {  // NOLINT(google-explicit-constructor): so that a client takes a map
+    setAll(std::vector<Property>(properties.begin(), properties.end()));
+  }
 
   /// Reads a Java .properties file. Throws ConfigException, naming the file and each invalid line.
   [[nodiscard]] static Config fromFile(const std::string& path);
@@ -142,6 +150,9 @@ class KLAMM_EXPORT Config {
   [[nodiscard]] Error tryLoad(const std::string& path);
 
  private:
+  using Property = std::pair<std::string_view, ConfigValue>;
+
+  void setAll(std::span<const Property> properties);
   [[nodiscard]] std::optional<std::string> textOf(std::string_view name, ClientKind client) const;
 
   Map properties_;

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <map>
+#include <unordered_map>
 
 #include "client/config/client_config.h"
 #include "client/config/config_table.h"
@@ -42,6 +44,14 @@ TEST(Config, TakesNumbersBoolsAndDurations) {
                                               {"sasl.login.refresh.buffer.seconds", "60"}}));
   EXPECT_THROW(config.set("batch.size", std::chrono::seconds(1)), ConfigException);
   EXPECT_THROW(config.set("client.id", static_cast<const char*>(nullptr)), ConfigException);
+}
+
+TEST(Config, ConvertsFromAMapAndListsAllInvalidValues) {
+  const Config config = std::unordered_map<std::string, std::string>{{"acks", "1"}, {"retries", "3"}};
+  EXPECT_EQ(config.properties(), (Config::Map{{"acks", "1"}, {"retries", "3"}}));
+  const std::map<std::string, std::string> invalid{{"acks", "some"}, {"retries", "many"}};
+  EXPECT_THAT([&] { return Config(invalid); },
+              testing::ThrowsMessage<ConfigException>(AllOf(HasSubstr("acks=some"), HasSubstr("retries=many"))));
 }
 
 TEST(Config, UsesKafkaDefaultsForEachClientType) {

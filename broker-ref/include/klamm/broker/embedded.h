@@ -116,11 +116,7 @@ class KLAMM_EXPORT Embedded final : public Faults {
   [[nodiscard]] std::string bootstrapServers() const;
   /// Returns what a client needs to connect: the addresses, the certificate, and the PLAIN login of `user`. The
   /// default user is "admin", or else the first by name. Throws IllegalArgumentException for an unknown user.
-  [[nodiscard]] Config clientConfig(const std::string& user = {}) const {
-    Config config;
-    for (const auto& [key, value] : clientProperties(user)) config.set(key, value);
-    return config;
-  }
+  [[nodiscard]] Config clientConfig(const std::string& user = {}) const { return clientProperties(user); }
   /// Returns the same as clientConfig(), for programs that use another client library.
   [[nodiscard]] std::map<std::string, std::string> clientProperties(const std::string& user = {}) const;
   /// Returns the port of the first node.

@@ -66,7 +66,9 @@ void parseConfig(std::string_view text, std::vector<std::string>& value) { value
 
 }  // namespace detail
 
-Config::Config(std::initializer_list<std::pair<std::string_view, ConfigValue>> properties) {
+Config::Config(std::initializer_list<Property> properties) { setAll(properties); }
+
+void Config::setAll(std::span<const Property> properties) {
   Problems problems;
   for (const auto& [name, value] : properties) {
     try {
