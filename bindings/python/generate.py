@@ -14,6 +14,7 @@ HARMLESS_DIRECTIVES = r"""(?mx)
   | ^\#if\ .*\n\#define\ KLAMM_API.*\n\#else\n\#define\ KLAMM_API\n\#endif
   | ^\#ifndef\ (\w+_H)\n\#define\ \2$
   | ^\#endif\s*\Z
+  | ^\#define\ KLAMM_VERSION_\w+\ .*
   | ^\#include\ .*
 """
 NOTICE = '"""Generated from the C headers by bindings/python/generate.py. Do not edit."""'

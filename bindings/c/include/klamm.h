@@ -110,6 +110,13 @@ typedef void (*klamm_done_fn)(const klamm_partitions_t* offsets, const klamm_err
 
 enum { KLAMM_DEFAULT_TIMEOUT = -1 };
 
+/* The version of this header. */
+#define KLAMM_VERSION_MAJOR 0
+#define KLAMM_VERSION_MINOR 3
+#define KLAMM_VERSION_PATCH 0
+/* The same as one number, for `#if`: 1.2.3 is 10203. */
+#define KLAMM_VERSION_NUMBER (KLAMM_VERSION_MAJOR * 10000 + KLAMM_VERSION_MINOR * 100 + KLAMM_VERSION_PATCH)
+
 /* Returns the version of the library that the program runs with, as "MAJOR.MINOR.PATCH". */
 KLAMM_API const char* klamm_version(void);
 

@@ -9,6 +9,7 @@
 #include <klamm/exceptions.h>
 #include <klamm/logging.h>
 #include <klamm/oauth_bearer.h>
+#include <klamm/version.h>
 
 #include <chrono>
 #include <concepts>

@@ -2,6 +2,7 @@
 #define _POSIX_C_SOURCE 200809L
 
 #include <pthread.h>
+#include <stdio.h>
 #include <time.h>
 
 #include "check.h"
@@ -216,7 +217,9 @@ void test_errors(void) {
   CHECK(strcmp(klamm_error_code_name(KLAMM_OUT_OF_MEMORY), "OUT_OF_MEMORY") == 0);
   CHECK(strcmp(klamm_error_code_name(1 << 20), "UNKNOWN_SERVER_ERROR") == 0);
   CHECK(strcmp(klamm_error_code_name(INT32_MIN), "UNKNOWN_SERVER_ERROR") == 0);
-  CHECK(strchr(klamm_version(), '.') != NULL);
+  char version[32];
+  snprintf(version, sizeof version, "%d.%d.%d", KLAMM_VERSION_MAJOR, KLAMM_VERSION_MINOR, KLAMM_VERSION_PATCH);
+  CHECK(strcmp(klamm_version(), version) == 0);
   klamm_config_free(config);
 }
 
