@@ -18,6 +18,7 @@
 #include <klamm/send_future.h>
 #include <klamm/serializer.h>
 
+#include <concepts>
 #include <exception>
 #include <memory>
 #include <optional>
@@ -102,6 +103,17 @@ class Producer {
   void forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic, SendCallback callback);
   template <class ConsumedKey, class ConsumedValue>
   [[nodiscard]] SendFuture forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic);
+
+  /// Like forward(), but appends headers to the record's own, e.g. to give the reason for a dead letter:
+  ///
+  ///     producer.forward(e.record(), "dead-letters", {{"reason", e.what()}}).get();
+  template <class ConsumedKey, class ConsumedValue>
+  void forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+               const HeaderList& addedHeaders, SendCallback callback);
+  template <class ConsumedKey, class ConsumedValue, class Headers = HeaderList>  // so that `{}` means no callback
+    requires std::convertible_to<const Headers&, HeaderList>
+  [[nodiscard]] SendFuture forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                                   const Headers& addedHeaders);
 
   /// Sends all queued records immediately. Blocks until each has succeeded or failed and its callback has run, for up
   /// to delivery.timeout.ms. Throws IllegalStateException if called from a callback.
@@ -208,7 +220,7 @@ class Producer {
 
   template <class ConsumedKey, class ConsumedValue>
   void forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                    SendCallback&& callback, detail::SendState* future);
+                    const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future);
   void installInterceptors(const Config& config);
   void checkSerializers() const;
 
@@ -286,28 +298,45 @@ template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
 void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
                              SendCallback callback) {
-  forwardBytes(record, topic, std::move(callback), nullptr);
+  forward(record, topic, HeaderList(), std::move(callback));
+}
+
+template <class K, class V>
+template <class ConsumedKey, class ConsumedValue>
+void Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                             const HeaderList& addedHeaders, SendCallback callback) {
+  forwardBytes(record, topic, addedHeaders, std::move(callback), nullptr);
 }
 
 template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
 void Producer<K, V>::forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
-                                  SendCallback&& callback, detail::SendState* future) {
+                                  const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future) {
   if (record.source.value == nullptr)
     throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
   const auto sendBytes = [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
     return enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done),
                    future);
   };
-  throwIfError(intercept({.topic = topic, .headers = record.headers}, std::move(callback), sendBytes));
+  Record forwarded{.topic = topic, .headers = record.headers};
+  for (const Header& header : addedHeaders) forwarded.headers.add(header.key, header.value);
+  throwIfError(intercept(forwarded, std::move(callback), sendBytes));
 }
 
 template <class K, class V>
 template <class ConsumedKey, class ConsumedValue>
 SendFuture Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic) {
+  return forward(record, topic, HeaderList());
+}
+
+template <class K, class V>
+template <class ConsumedKey, class ConsumedValue, class Headers>
+  requires std::convertible_to<const Headers&, HeaderList>
+SendFuture Producer<K, V>::forward(const ConsumerRecord<ConsumedKey, ConsumedValue>& record, std::string_view topic,
+                                   const Headers& addedHeaders) {
   SendFuture future;
   SendCallback callback = future.start();
-  forwardBytes(record, topic, std::move(callback), &future.state());
+  forwardBytes(record, topic, addedHeaders, std::move(callback), &future.state());
   return future;
 }
 

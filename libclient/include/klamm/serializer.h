@@ -1,6 +1,7 @@
 #pragma once
 // Converts between C++ types and bytes. Text, bytes, bool and big-endian integers and floats are built in, with the
-// same encoding as Kafka's serializers. For another type, specialize Codec or pass a Serializer and a Deserializer.
+// same encoding as Kafka's serializers. Bytes are a BytesView, or a std::vector of std::byte or std::uint8_t. For
+// another type, specialize Codec or pass a Serializer and a Deserializer.
 
 #include <klamm/detail/cxx20.h>
 
@@ -20,6 +21,7 @@
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace klamm {
 
@@ -105,8 +107,11 @@ template <class T>
 concept WireNumber = (std::integral<T> && sizeof(T) <= 8) || std::same_as<T, float> || std::same_as<T, double>;
 
 template <class T>
-concept WireBytes = std::same_as<T, std::string> || std::same_as<T, std::string_view> || std::same_as<T, BytesView> ||
-                    std::same_as<T, Bytes>;
+concept ByteVector = std::same_as<T, Bytes> || std::same_as<T, std::vector<std::uint8_t>>;
+
+template <class T>
+concept WireBytes =
+    std::same_as<T, std::string> || std::same_as<T, std::string_view> || std::same_as<T, BytesView> || ByteVector<T>;
 
 template <class T>
 concept BuiltInSerializable = WireNumber<T> || WireBytes<T>;
@@ -154,10 +159,8 @@ using NumberBytes = std::array<std::byte, 8>;
 /// Returns the encoded bytes: a view into `value`, or into `room` for a number. Never allocates.
 template <BuiltInSerializable T>
 [[nodiscard]] BytesView builtInBytes(const T& value, NumberBytes& room) noexcept {
-  if constexpr (std::same_as<T, BytesView> || std::same_as<T, Bytes>) {
-    return {value.data(), value.size()};
-  } else if constexpr (WireBytes<T>) {
-    return asBytes(value);
+  if constexpr (WireBytes<T>) {
+    return {reinterpret_cast<const std::byte*>(value.data()), value.size()};
   } else {
     using Unsigned = typename UnsignedOfSize<sizeof(T)>::type;
     Unsigned bits = 0;
@@ -178,8 +181,9 @@ template <BuiltInSerializable T>
 [[nodiscard]] std::optional<T> builtInValue(BytesView bytes) {
   if constexpr (std::same_as<T, BytesView>) {
     return bytes;
-  } else if constexpr (std::same_as<T, Bytes>) {
-    return Bytes(bytes.begin(), bytes.end());
+  } else if constexpr (ByteVector<T>) {
+    const auto* first = reinterpret_cast<const typename T::value_type*>(bytes.data());
+    return T(first, first + bytes.size());
   } else if constexpr (WireBytes<T>) {
     return T(asText(bytes));
   } else {

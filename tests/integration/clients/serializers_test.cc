@@ -83,6 +83,32 @@ TEST_F(Serializers, ForwardKeepsBytesAndHeadersButNotTheTime) {
   EXPECT_GT(record.timestamp, firstTimestamp());
 }
 
+TEST_F(Serializers, ForwardAppendsHeadersToThoseOfTheRecord) {
+  const std::string target = makeTopic("forwarded");
+  TextProducer producer(config());
+  producer.send({.topic = topic, .value = "tea", .headers = {{"trace", "a1"}}}).get();
+  const auto original = firstRecordOf<std::string, std::string>(topic);
+  producer.forward(original, target, {{"reason", "cold"}, {"cause", nullptr}}).get();
+  static_assert(std::is_void_v<decltype(producer.forward(original, target, {}))>, "`{}` means no callback");
+
+  const auto record = firstRecordOf<std::string, std::string>(target);
+  EXPECT_EQ(record.value, "tea");
+  std::string headers;
+  for (const Header& header : record.headers)
+    headers.append(header.key).append("=").append(header.value ? asText(*header.value) : "null").append(" ");
+  EXPECT_EQ(headers, "trace=a1 reason=cold cause=null ");
+}
+
+TEST_F(Serializers, AVectorOfUint8NeedsNoSerializer) {
+  using Octets = std::vector<std::uint8_t>;
+  Producer<Octets, Octets> producer(config());
+  producer.send({.topic = topic, .key = Octets(), .value = Octets{0, 0xFF}}).get();
+  const auto record = firstRecordOf<Octets, Octets>(topic);
+  EXPECT_EQ(record.key, Octets());
+  EXPECT_EQ(record.value, (Octets{0, 0xFF}));
+  EXPECT_EQ(asText(*record.serializedValue()), std::string_view("\0\xFF", 2));
+}
+
 TEST_F(Serializers, ATypeWithoutACodecNeedsASerializer) {
   EXPECT_THROW((Producer<int, std::vector<int>>(config(), {})), ConfigException);
   EXPECT_THROW((Consumer<std::vector<int>, int>(config(), {})), ConfigException);
