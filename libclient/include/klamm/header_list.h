@@ -30,8 +30,12 @@ class HeaderList {
  public:
   /// One header in braces. Threading: value type.
   struct Item : Header {
+    /// A null pointer gives a null value.
+    Item(std::string_view name, const char* text) noexcept : Header{name} {
+      if (text != nullptr) value = asBytes(text);
+    }
     template <class Text>
-      requires(std::convertible_to<const Text&, std::string_view> && !std::is_null_pointer_v<Text>)
+      requires(std::is_class_v<Text> && std::convertible_to<const Text&, std::string_view>)
     Item(std::string_view name, const Text& text) noexcept : Header{name, asBytes(std::string_view(text))} {}
     template <std::convertible_to<std::string_view> Text>
     Item(std::string_view name, const std::optional<Text>& text) noexcept

@@ -7,6 +7,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/header_list.h>
 #include <klamm/headers.h>
+#include <klamm/optional_text.h>
 #include <klamm/topic_name.h>
 
 #include <compare>
@@ -55,15 +56,16 @@ struct OffsetAndTimestamp {
 ///     producer.send({.topic = "orders", .key = "k1", .value = "v1"}, callback);
 ///     producer.send({.topic = "orders", .key = "k1"}, callback);               // value == nullopt: a tombstone
 ///
-/// Views must stay valid only until send() returns, because send() encodes the record. `timestamp` is in milliseconds
-/// since the Unix epoch and defaults to the current time. Threading: value type.
+/// The key and the value work like std::optional. For text, a null pointer also means null. Views must stay valid only
+/// until send() returns, because send() encodes the record. `timestamp` is in milliseconds since the Unix epoch and
+/// defaults to the current time. Threading: value type.
 template <class K, class V>
 struct ProducerRecord {
   TopicName topic = {};
   std::optional<std::int32_t> partition = {};  ///< absent: the partitioner chooses
   std::optional<std::int64_t> timestamp = {};
-  std::optional<K> key = {};
-  std::optional<V> value = {};
+  Nullable<K> key = {};
+  Nullable<V> value = {};
   HeaderList headers = {};
 };
 

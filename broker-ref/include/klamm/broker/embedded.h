@@ -7,8 +7,10 @@
 #include <klamm/config.h>
 #include <klamm/detail/export.h>
 #include <klamm/logging.h>
+#include <klamm/optional_text.h>
 
 #include <cstdint>
+#include <initializer_list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -52,7 +54,7 @@ struct EmbeddedOptions {
 /// The values of records. std::nullopt is a null value.
 using Values = std::vector<std::optional<std::string>>;
 /// The names and values of a record's headers.
-using StoredHeaders = std::vector<std::pair<std::string, std::optional<std::string>>>;
+using StoredHeaders = std::vector<std::pair<std::string, OptionalText<std::string>>>;
 
 /// A record that Embedded::records() has read. It owns its data.
 struct StoredRecord {
@@ -74,7 +76,7 @@ struct TopicOptions {
 
 /// Options for Embedded::produce(). They apply to every record.
 struct ProduceOptions {
-  std::optional<std::string> key = {};
+  OptionalText<std::string> key = {};
   std::optional<int> partition = {};
   StoredHeaders headers = {};
   std::chrono::milliseconds timeout = Faults::kTimeout;
@@ -136,6 +138,11 @@ class KLAMM_EXPORT Embedded final : public Faults {
                         std::chrono::milliseconds timeout = kTimeout) const;
   /// Sends one record for each value, and waits until all are stored.
   void produce(const std::string& topic, const Values& values, const ProduceOptions& options = {}) const;
+  /// In braces, nullptr is a null value too.
+  void produce(const std::string& topic, std::initializer_list<OptionalText<std::string>> values,
+               const ProduceOptions& options = {}) const {
+    produce(topic, Values(values.begin(), values.end()), options);
+  }
   /// Returns all records of a topic, ordered by partition and offset. Waits until the topic exists and its open
   /// transactions have ended, and leaves out aborted records.
   [[nodiscard]] std::vector<StoredRecord> records(const std::string& topic, const ReadOptions& options = {}) const;

@@ -23,7 +23,7 @@ TEST(Kit, WritesAndReadsASecuredClusterWithoutTouchingTheFaults) {
   EXPECT_THROW(kafka.createTopic("t"), TopicExistsException);
   EXPECT_EQ(kafka.values("t"), Values());
   const StoredHeaders headers{{"h", "1"}, {"h", std::nullopt}};
-  kafka.produce("t", {"", std::nullopt}, {.key = "k", .partition = 2, .headers = headers});
+  kafka.produce("t", {"", nullptr}, {.key = "k", .partition = 2, .headers = headers});
   kafka.produce("t", {"a", "b"}, {.partition = 0});
   EXPECT_THROW(kafka.produce("t", {std::string(2000, 'x')}), RecordTooLargeException);
   EXPECT_EQ(kafka.values("t"), (Values{"a", "b", "", std::nullopt}));
