@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/detail/export.h>
+#include <klamm/detail/formatters.h>
 
 #include <cstdint>
 #include <functional>
@@ -74,7 +75,7 @@ using DoneCallback = std::function<void(const Error&)>;
 
 /// Prints a code's name and number: "LEADER_NOT_AVAILABLE (5)".
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, ErrorCode code);
-/// Prints an error's message, or "no error".
+/// Prints an error's message, or "no error". So do std::format and fmt. Include fmt 9 before Klamm's headers.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const Error& error);
 
 }  // namespace klamm

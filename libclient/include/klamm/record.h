@@ -5,6 +5,7 @@
 
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>
+#include <klamm/detail/formatters.h>
 #include <klamm/header_list.h>
 #include <klamm/headers.h>
 #include <klamm/optional_text.h>
@@ -82,7 +83,7 @@ struct RecordMetadata {
 };
 
 /// These print "orders-3", "[orders-0, orders-1]", "42 (epoch 1)", "{orders-0=42}", "42 at 1700000000000 ms" and
-/// "orders-3@42".
+/// "orders-3@42". std::format and fmt also print a TopicPartition. Include fmt 9 before Klamm's headers.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);

@@ -23,9 +23,7 @@ std::ostream& operator<<(std::ostream& out, ErrorCode code) {
   return out << errorName(code) << " (" << static_cast<int>(code) << ')';
 }
 
-std::ostream& operator<<(std::ostream& out, const Error& error) {
-  return out << (error ? error.message() : "no error");
-}
+std::ostream& operator<<(std::ostream& out, const Error& error) { return out << format_as(error); }
 
 std::ostream& operator<<(std::ostream& out, const TopicPartition& partition) { return out << partition.toString(); }
 

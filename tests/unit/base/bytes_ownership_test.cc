@@ -1,9 +1,14 @@
 // The public value types own what could otherwise dangle, and print readably.
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
+#include <klamm/error.h>
 #include <klamm/record.h>
 
 #include <sstream>
+#ifdef __cpp_lib_format
+#include <format>
+#endif
 
 namespace klamm {
 namespace {
@@ -14,10 +19,54 @@ template <class T>
 concept ViewableAsText = requires(T&& bytes) { asText(std::forward<T>(bytes)); };
 static_assert(ViewableAsBytes<std::string&> && ViewableAsBytes<std::string_view> && !ViewableAsBytes<std::string>);
 static_assert(ViewableAsText<Bytes&> && ViewableAsText<BytesView> && !ViewableAsText<Bytes>);
-static_assert(!std::is_constructible_v<HeaderList::Item, const char*, std::nullptr_t>);
 static_assert(!std::is_constructible_v<TopicName, std::nullptr_t>);
 
 using Record = ProducerRecord<int, int>;
+
+template <class Text>
+void expectNullPointersAreNull() {
+  char* const missing = nullptr;
+  ProducerRecord<Text, Text> record{.key = nullptr, .value = missing, .headers = {{"a", nullptr}, {"b", missing}}};
+  EXPECT_FALSE(record.key.has_value());
+  EXPECT_EQ(record.value, std::nullopt);
+  for (const Header& header : record.headers) EXPECT_FALSE(header.value);
+  record.value = "";
+  EXPECT_EQ(record.value, "");
+  record.value = nullptr;
+  EXPECT_FALSE(record.value);
+}
+
+TEST(PublicTypes, ANullPointerIsANullKeyValueOrHeader) {
+  expectNullPointersAreNull<std::string>();
+  expectNullPointersAreNull<std::string_view>();
+  static_assert(!std::is_convertible_v<std::nullptr_t, Nullable<Bytes>>);
+}
+
+TEST(PublicTypes, TextInARecordWorksLikeAnOptional) {
+  const std::optional<std::string> none;
+  const std::optional<std::string> tea = "tea";
+  ProducerRecord<std::string, std::string> record{.key = none, .value = tea};
+  const ProducerRecord<std::string_view, std::string_view> view{.key = record.key, .value = *tea};
+  EXPECT_TRUE(record.key == none && none == record.key && record.key == view.key && record.key == record.key);
+  EXPECT_FALSE(record.key != none || none != record.key || record.key != view.key);
+  EXPECT_TRUE(record.key != record.value && record.value == view.value && record.value != "milk");
+  EXPECT_TRUE(record.value == tea && tea == record.value && record.key != tea && tea != record.key);
+  const std::optional<std::string> passedOn = record.value;
+  EXPECT_EQ(passedOn, tea);
+  record.key = view.value;
+  record.value = {};
+  EXPECT_EQ(testing::PrintToString(record.key) + testing::PrintToString(record.value), "\"tea\"null");
+}
+
+TEST(PublicTypes, ErrorsAndPartitionsFormatLikeStrings) {
+  const Error error(ErrorCode::InvalidRequest, "bad");
+  const TopicPartition partition{"orders", 3};
+  const std::string expected = "bad (INVALID_REQUEST), no error,   orders-3";
+  EXPECT_EQ(fmt::format("{}, {}, {:>10}", error, Error(), partition), expected);
+#ifdef __cpp_lib_format
+  EXPECT_EQ(std::format("{}, {}, {:>10}", error, Error(), partition), expected);
+#endif
+}
 
 TEST(PublicTypes, HeadersInBracesOwnTheirText) {
   std::string text = "first";
