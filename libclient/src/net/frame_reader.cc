@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/http_peer.h"
 
 namespace klamm::net {
 namespace {
@@ -61,13 +62,15 @@ Result<std::optional<Buffer>> FrameReader::next() {
   const auto claimed = loadBigEndian<std::int32_t>(chunk_.get() + begin_);
   // A TLS record starts with | type | 3 | minor version |. Detect an alert (21) or handshake (22) in the first length.
   const bool first = std::exchange(atStart_, false);
-  if (first && claimed >> 16 == 0x1503)
+  if (first && mayBeTls_ && claimed >> 16 == 0x1503)
     return fail(ErrorCode::TlsFailed, "the peer responded with TLS: set security.protocol=SSL");
-  if (first && claimed >> 16 == 0x1603)
+  if (first && mayBeTls_ && claimed >> 16 == 0x1603)
     return fail(ErrorCode::MalformedResponse, "the peer is using TLS on a plaintext port");
   if (claimed <= 0) return fail(ErrorCode::MalformedResponse, fmt::format("invalid frame length {}", claimed));
   const auto length = static_cast<std::size_t>(claimed);
   if (length > maxFrame_) {
+    if (first && beginsHttpResponse({chunk_.get() + begin_, kPrefix}))
+      return fail(ErrorCode::MalformedResponse, std::string(kPortSpeaksHttp));
     return fail(ErrorCode::MalformedResponse,
                 fmt::format("a frame of {} bytes exceeds the limit of {}", length, maxFrame_));
   }

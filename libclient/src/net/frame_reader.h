@@ -44,7 +44,7 @@ class FrameReader {
   /// Returns the next complete frame, if any. A negative, zero or oversized length is an unrecoverable error.
   [[nodiscard]] Result<std::optional<Buffer>> next();
   /// Disables the check for a TLS record at the start of the stream, for input that is already decrypted.
-  void expectNoTls() noexcept { atStart_ = false; }
+  void expectNoTls() noexcept { mayBeTls_ = false; }
   /// Applies to frames whose length has not been parsed yet.
   void setMaxFrame(std::size_t bytes) noexcept { maxFrame_ = bytes; }
   /// Returns true if a large frame is complete. Call next() before reading more.
@@ -67,6 +67,7 @@ class FrameReader {
 
   std::size_t maxFrame_;
   bool atStart_ = true;  ///< no length has been parsed yet
+  bool mayBeTls_ = true;
   std::shared_ptr<std::byte[]> chunk_;
   std::size_t capacity_ = 0;
   std::size_t begin_ = 0;  ///< first byte not handed out

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/http_peer.h"
 #include "base/platform/sockets.h"
 #include "net/route.h"
 #include "net/tls/failure.h"
@@ -31,7 +32,9 @@ std::string systemMessage(int error) { return std::strerror(error); }
 /// A broker without TLS closes the connection. Plaintext in a tunnel is the proxy's, so it must not fail any record.
 Error readFailure(const Error& error, const ConnectionOptions& options) {
   const Proxy* const proxy = options.route ? options.route->proxy() : nullptr;
-  if (proxy == nullptr || !error.context().ends_with(notTls("", TlsRole::Client))) return error;
+  if (proxy == nullptr || error.code() != ErrorCode::TlsFailed) return error;
+  const std::string& text = error.context();
+  if (!text.ends_with(notTls("", TlsRole::Client)) && !text.ends_with(kPortSpeaksHttp)) return error;
   return {ErrorCode::NetworkException,
           fmt::format("proxy {}: it accepted the tunnel, but then sent something other than TLS",
                       proxy->address.toString())};

@@ -112,6 +112,15 @@ TEST(FrameReader, RejectsNegativeZeroAndOversizedLengths) {
   EXPECT_FALSE(errorOf(1000, 1000));
 }
 
+TEST(FrameReader, NamesAnHttpServer) {
+  for (const std::string_view response : {"HTTP/1.1 400 Bad Request", "<!DOCTYPE HTML>", "<html>"}) {
+    FrameReader reader(1000);
+    std::ranges::copy(asBytes(response), reader.room().begin());
+    reader.onReceived(response.size());
+    EXPECT_EQ(reader.next().error().context(), "this port speaks HTTP, not the Kafka protocol: use a broker's port");
+  }
+}
+
 /// In the middle of a stream, the same bytes are just an invalid length.
 TEST(FrameReader, DetectsTlsOnlyAtStartOfStream) {
   constexpr std::int32_t kHandshake = 0x16030100;

@@ -235,7 +235,9 @@ TEST(TlsEngine, DetectsPlaintextPeer) {
   EXPECT_TRUE(has(server.error(), "the client sent plaintext to a TLS listener")) << server.error().message();
   const auto client = pair.client->onReceived(asBytes(std::string_view("HTTP/1.1 400 Bad Request\r\n")));
   ASSERT_FALSE(client);
-  EXPECT_TRUE(has(client.error(), "does not use TLS")) << client.error().message();
+  EXPECT_TRUE(has(client.error(), "this port speaks HTTP")) << client.error().message();
+  TlsPair other(clientSettings(), serverSettings(certificates().server));
+  EXPECT_TRUE(has(other.client->onReceived(asBytes("SSH-2.0\r\n")).error(), "does not use TLS"));
 }
 
 TEST(TlsEngine, LimitsHandshakeSize) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/fork_guard.h"
+#include "base/http_peer.h"
 #include "net/tls/empty_subject.h"
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
@@ -105,6 +106,8 @@ Status TlsEngine::onReceived(BytesView bytes) {
   if (bytes.empty()) return {};
   if (!established_) {
     if (handshakeBytes_ == 0 && !beginsRecord(bytes.front())) {
+      if (context_->role() == TlsRole::Client && beginsHttpResponse(bytes))
+        return fail(ErrorCode::TlsFailed, fmt::format("{}: {}", peer_, kPortSpeaksHttp));
       // Send an alert so that a plaintext client can tell that this is a TLS port. FrameReader recognizes it.
       constexpr unsigned char kUnexpectedMessage[] = {21, 3, 3, 0, 2, 2, 10};
       if (context_->role() == TlsRole::Server)
