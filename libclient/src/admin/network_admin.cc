@@ -33,7 +33,6 @@ namespace {
 
 Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   const detail::CancellationGuard noCancel;
-  const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Admin);
   static std::atomic<int> count = 0;  // as in Java, so that clients share no quota
   const int number = ++count;
@@ -44,6 +43,7 @@ Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   // The shared metadata has no topics. Calls that request topics set this flag themselves.
   settings.allowAutoTopicCreation = false;
   const Duration timeout = settings.apiTimeout;
+  const Log log = client::logOf(config, settings.clientId);
   KLAMM_TRY_ASSIGN(auto client, client::Client::start(std::move(settings), log));
   client->metadata().requestUpdate("starting");  // later calls must not depend on the bootstrap addresses
   // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.

@@ -49,7 +49,7 @@ Error forkedChildError() {
 Processor::Processor(Settings settings, std::unique_ptr<consumer::NetworkConsumer> consumer,
                      std::unique_ptr<detail::ProducerBackend> producer)
     : settings_(std::move(settings)),
-      log_(client::logOf(settings_.consumer)),
+      log_(client::logOf(settings_.consumer, consumer->clientId())),
       consumer_(std::move(consumer)),
       producer_(std::move(producer)),
       dispatcher_(std::make_shared<Dispatcher>(settings_.options, clock_, log_, [this] { wake(); })),

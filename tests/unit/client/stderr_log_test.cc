@@ -1,10 +1,14 @@
 #include "client/logging/stderr_log.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <klamm/producer.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <thread>
+
+#include "support/process/captured_stderr.h"
 
 namespace klamm::client {
 namespace {
@@ -20,6 +24,16 @@ TEST(RepeatFilter, PrintsALineOnceAMinuteAndCountsTheRest) {
   EXPECT_EQ(filter.pass("a", now + 59s), "");
   EXPECT_EQ(filter.pass("a", now + 1min), "a (repeated 2 more times)");
   EXPECT_EQ(filter.pass("a", now + 3min), "a");
+}
+
+TEST(StderrLog, ALineHasTheTimeTheLevelAndTheClientId) {
+  const test::CapturedStderr captured;
+  Config config{{"bootstrap.servers", "127.0.0.1:1"}, {"max.block.ms", 0}};
+  Producer<int, int>{config}.send({.topic = "unnamed"}, nullptr);
+  Producer<int, int>(config.set("client.id", "shop").set("lingr.ms", 1)).close();
+  const std::string time = "klamm: [0-9-]{10}T[0-9:.]{12}Z ";
+  EXPECT_THAT(captured.text(), testing::ContainsRegex(time + "error: producer-[0-9]+: [^\n]*unnamed"));
+  EXPECT_THAT(captured.text(), testing::ContainsRegex(time + "warn: shop: [^\n]*lingr.ms"));
 }
 
 TEST(StderrLog, AChildCanLogIfItWasForkedDuringABlockedWrite) {

@@ -35,7 +35,7 @@ class InterceptorChain {
   /// Closes each interceptor.
   void close() const noexcept;
 
-  /// Returns a configuration that holds only the logger.
+  /// Returns a configuration that holds only the logger and the client.id, for its lines.
   [[nodiscard]] const Config& logging() const noexcept { return logging_; }
 
  private:
@@ -52,6 +52,7 @@ InterceptorChain<Interceptor>::InterceptorChain(List interceptors, const Config&
     if (!interceptor) throwError({ErrorCode::InvalidClientConfig, "an interceptor is null"});
   }
   if (config.hasLogger()) logging_.setLogger(config.logSink(), config.logThreshold());
+  if (const auto id = config.find("client.id")) logging_.setUnchecked("client.id", *id);
 }
 
 template <class Interceptor>

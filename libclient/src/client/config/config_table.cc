@@ -141,8 +141,10 @@ Status validateSetting(std::string_view name, std::string_view value) {
   return row == nullptr ? Status() : validateValue(*row, value, ErrorCode::InvalidClientConfig);
 }
 
-Log logOf(const Config& config) {
-  return config.hasLogger() ? sanitizedLog(config.logSink(), config.logThreshold()) : stderrLog();
+Log logOf(const Config& config, std::string clientId) {
+  if (config.hasLogger()) return sanitizedLog(config.logSink(), config.logThreshold());
+  if (clientId.empty()) clientId = config.find(config::clientId.name).value_or("");
+  return stderrLog(std::move(clientId));
 }
 
 Status checkConfig(const Config& config, ClientKind client, const Log& log) {

@@ -32,8 +32,8 @@ struct ConfigRow : ConfigSpec {
 /// Fails with InvalidClientConfig if the key is empty, or is known and does not take the value.
 [[nodiscard]] Status validateSetting(std::string_view name, std::string_view value);
 
-/// Returns the configured log.
-[[nodiscard]] Log logOf(const Config& config);
+/// Returns the configured log. The default log names `clientId`, or else client.id if that is set.
+[[nodiscard]] Log logOf(const Config& config, std::string clientId = {});
 
 /// Warns about unknown keys and suggests corrections. Fails with InvalidClientConfig on Java class names, explaining
 /// where to pass an object instead. Accepts Kafka's built-in classes where they make no difference.

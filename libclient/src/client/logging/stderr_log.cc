@@ -24,13 +24,6 @@ constexpr std::size_t kRemembered = 1000;
 
 constexpr std::string_view kLevelNames[] = {"debug", "info", "warn", "error"};
 
-/// With the more detailed levels, a reader needs the time and must be able to find the warnings.
-std::string prefixOf(LogLevel level) {
-  if (requestedLogLevel().value_or(LogLevel::Warn) >= LogLevel::Warn) return {};
-  return fmt::format("{}Z {}: ", dateTimeText(systemClock().wallMillis(), 3).value_or(""),
-                     kLevelNames[static_cast<std::size_t>(level)]);
-}
-
 void writeWhole(const std::string& text) {
   const WithoutSigpipe held;  // standard error may be a pipe that nobody reads
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, text.data(), text.size());
@@ -86,14 +79,19 @@ std::optional<LogLevel> requestedLogLevel() {
   return level;
 }
 
-void writeToStderr(LogLevel level, std::string_view line) {
+void writeToStderr(LogLevel level, std::string_view line, std::string_view clientId) {
+  // The filter ignores the client, or a program that creates a client for each request could flood its log.
   const std::string text = level >= LogLevel::Warn ? unlessRepeated(line) : std::string(line);
-  if (!text.empty()) writeWhole("klamm: " + prefixOf(level) + text + "\n");
+  if (text.empty()) return;
+  std::string client = clientId.empty() ? "" : printableText(clientId) + ": ";
+  if (text.starts_with(client)) client.clear();  // the line of a request would name its client twice
+  writeWhole(fmt::format("klamm: {}Z {}: {}{}\n", dateTimeText(systemClock().wallMillis(), 3).value_or(""),
+                         kLevelNames[static_cast<std::size_t>(level)], client, text));
 }
 
-Log stderrLog() {
-  static NeverDestroyed<Log> log(sanitizedLog(writeToStderr, requestedLogLevel().value_or(LogLevel::Warn)));
-  return *log;
+Log stderrLog(std::string clientId) {
+  auto write = [id = std::move(clientId)](LogLevel level, std::string_view line) { writeToStderr(level, line, id); };
+  return sanitizedLog(std::move(write), requestedLogLevel().value_or(LogLevel::Warn));
 }
 
 }  // namespace klamm::client

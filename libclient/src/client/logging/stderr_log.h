@@ -29,9 +29,10 @@ class RepeatFilter {
 [[nodiscard]] std::optional<LogLevel> parseLogLevel(std::string_view text);
 /// Returns the level in the environment variable KLAMM_LOG. The first call reads it, and reports an invalid value.
 [[nodiscard]] std::optional<LogLevel> requestedLogLevel();
-/// Writes a line of any level. Warnings and errors pass through a RepeatFilter.
-void writeToStderr(LogLevel level, std::string_view line);
-/// Returns the log that all clients in the process share. Its level is that of KLAMM_LOG, or Warn.
-[[nodiscard]] Log stderrLog();
+/// Writes a line of any level, after the time, the level and the client's id if it has one. Warnings and errors pass
+/// through one RepeatFilter for the whole process.
+void writeToStderr(LogLevel level, std::string_view line, std::string_view clientId = {});
+/// Returns a client's default log. Its level is that of KLAMM_LOG, or Warn.
+[[nodiscard]] Log stderrLog(std::string clientId = {});
 
 }  // namespace klamm::client

@@ -69,7 +69,6 @@ class ClientThread final : public DriverThread {
 
 std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error, const Assignors& assignors) {
   const detail::CancellationGuard noCancel;
-  const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Consumer);
   auto settings = ConsumerSettings::from(checked.config(), assignors);
   checked.add(settings);
@@ -77,7 +76,7 @@ std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error
     error = valid.error();
     return nullptr;
   }
-  auto client = client::Client::start(settings->client, log);
+  auto client = client::Client::start(settings->client, client::logOf(config, settings->client.clientId));
   if (!client) {
     error = client.error();
     return nullptr;

@@ -100,6 +100,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Error closeAsync(const CloseOptions& options, DoneCallback callback) override;
 
   // For the parallel consumer, which calls them on its polling thread.
+  [[nodiscard]] const std::string& clientId() const noexcept { return settings_.client.clientId; }
   [[nodiscard]] const GroupSettings& groupSettings() const noexcept { return settings_.group; }
   /// Returns the positions that are known.
   [[nodiscard]] OffsetMap positions() const;

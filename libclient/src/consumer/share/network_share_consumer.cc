@@ -595,7 +595,7 @@ std::unique_ptr<ShareConsumerBackend> makeShareConsumerBackend(const Config& con
     error = valid.error();
     return nullptr;
   }
-  auto client = client::Client::start(settings->client, client::logOf(config));
+  auto client = client::Client::start(settings->client, client::logOf(config, settings->client.clientId));
   if (!client) {
     error = client.error();
     return nullptr;

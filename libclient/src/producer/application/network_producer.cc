@@ -537,9 +537,8 @@ void logUnobservedFailure(const Config& config, std::string_view topic, const Er
 Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
                           std::unique_ptr<ProducerBackend>& backend) {
   const CancellationGuard noCancel;
-  const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Producer);
-  auto settings = producer::producerSettings(checked.config(), log);
+  auto settings = producer::producerSettings(checked.config(), client::logOf(config));
   checked.add(settings);
   const std::string clientId =
       settings && settings->transactionalId ? "producer-" + *settings->transactionalId : producer::nextClientId();
@@ -552,6 +551,7 @@ Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> par
   // session.
   if (settings->acks == Acks::None) common->maxUnsent = producer::kJavaSendBuffer;
   if (partitioner == nullptr && settings->roundRobin) partitioner = std::make_shared<RoundRobinPartitioner>();
+  const Log log = client::logOf(config, common->clientId);
   auto client = client::Client::start(*std::move(common), log);
   if (!client) return client.error();
   // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.

@@ -1,5 +1,6 @@
 """Tests the C library from a C program, on klamm-broker and on Apache Kafka (KLAMM_TEST_CLUSTER)."""
 import os
+import re
 
 from klammtest import harness
 from klammtest.run import BIN, run
@@ -17,7 +18,7 @@ class CTest(harness.SystemTest):
         surprises = [
             line
             for line in done.stderr.splitlines()
-            if not line.startswith((b"klamm: topic '", b"klamm: cannot find topic", b"klamm: closing the consumer"))
+            if not re.match(rb"klamm: \S+ \w+: (\S+: )?(topic '|cannot find topic|closing the consumer)", line)
             and b"(COORDINATOR_LOAD_IN_PROGRESS)" not in line  # a new Kafka has no producer ids yet
             and b"(INVALID_REGULAR_EXPRESSION)" not in line
             and b"ignores offsets, such as 4321" not in line  # test_positions assigns a list with that offset
