@@ -8,7 +8,6 @@ usage: release.py version                  prints the version, which only CMakeL
 collect needs the packages of dist/requirements.txt.
 """
 import contextlib
-import datetime
 import hashlib
 import json
 import pathlib
@@ -27,10 +26,10 @@ def git(*words):
 
 
 def latest_changes():
-    """Returns the version, the date and the text of the changelog's first dated section."""
+    """Returns the version and the text of the changelog's first dated section."""
     changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
-    version, date, text = re.search(r"^## (\S+) - (\S+)\n(.*?)(?=^## |\Z)", changelog, re.M | re.S).groups()
-    return version, datetime.datetime.fromisoformat(f"{date}T00:00+00:00"), text.strip()
+    version, text = re.search(r"^## (\S+) - \d{4}-\d\d-\d\d\n(.*?)(?=^## |\Z)", changelog, re.M | re.S).groups()
+    return version, text.strip()
 
 
 def obstacles():
@@ -57,7 +56,7 @@ def collect(output, packages):
     for package in packages:
         shutil.copy(package, output)
     make_sdist(output.resolve())
-    notes = re.sub(r"\[([^]]*)\]\((?!http)[^)]*\)", r"\1", latest_changes()[2])  # relative links would be broken
+    notes = re.sub(r"\[([^]]*)\]\((?!http)[^)]*\)", r"\1", latest_changes()[1])  # relative links would be broken
     commit = git("rev-parse", "HEAD").decode().strip()
     (output / "NOTES.md").write_text(f"{notes}\n\nMade from commit {commit}.\n", encoding="utf-8")
     sums = [f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in sorted(output.iterdir())]

@@ -37,7 +37,6 @@ debian_packages() {
     fonts) echo fonts-inter fonts-jetbrains-mono ;;
     debugger) echo procps gdb=gdb-minimal ;;
     prometheus) echo promtool=prometheus curl=curl ;;
-    deb) echo dpkg-shlibdeps=dpkg-dev lintian=lintian ;;
     curl | jq | tmux | kcat | openssl | buildah | debootstrap) echo "$1=$1" ;;
     *) die "no packages are listed for '$1'" ;;
   esac

@@ -113,7 +113,6 @@ def bundle(tree, top, extension):
 
 def write_licences(tree, folder):
     """Adds the licence of each library in the binaries, in a folder that names its version."""
-    shutil.copy(ROOT / "packaging" / "debian" / "copyright", folder / "klamm.copyright")
     shutil.copy(ROOT / "tools" / "ui" / "web" / "vendor" / "LICENSE.txt", folder / "web-console.txt")
     if not pathlib.Path(cached(tree, "CMAKE_AR")).parent.resolve().is_relative_to(CONDA.resolve()):
         return

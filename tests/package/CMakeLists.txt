@@ -1,7 +1,7 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
 klamm_test(package.dependencies TIER full COMMAND ${python} ${here}/dependencies.py)
-klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
+klamm_test(package.release TIER full COMMAND ${python} ${here}/test_release.py)
 klamm_test(package.wheel_on_pythons LONG "the Python tests on an installed wheel, with the oldest and the newest Python"
            TARGETS installed klamm-python klamm-test-certificates NEEDS packers pytest otelpython schemas oidc kafka openssl kerberos
            COMMAND ${python} ${here}/wheel_on_pythons.py)

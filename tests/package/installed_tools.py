@@ -96,7 +96,7 @@ def check_habits(installed, work):
     alone = shutil.copy(klamm, work / "klamm")
     done = subprocess.run([alone, "broker"], stderr=subprocess.PIPE, text=True)
     expect(
-        done.returncode == 1 and "package klamm-broker" in done.stderr, f"without the broker's program: {done.stderr!r}"
+        done.returncode == 1 and "same folder as klamm" in done.stderr, f"without the broker's program: {done.stderr!r}"
     )
 
 

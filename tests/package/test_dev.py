@@ -212,7 +212,7 @@ class DevTest(unittest.TestCase):
         self.assertTrue(self.dev(), self.said)
         commands = re.findall(r"^  (\w+)", self.output, re.M)
         self.assertCountEqual(commands, [path.stem for path in ROOT.glob("packaging/dev/commands/*")])
-        for command in "", *commands, "release dist", "release deb":
+        for command in "", *commands, "release dist":
             self.assertTrue(self.dev(*command.split(), "--help", KLAMM_ENV="conda"), self.said)
             lines = self.output.splitlines()
             self.assertIn(f"usage: ./dev {command}", lines[0])

@@ -16,10 +16,10 @@ import shutil
 import sys
 import tempfile
 
+from bare_debian import ENVIRONMENT, inside, machine, run
 from commands import expect
 from klammtest import peers
 from klammtest.run import ROOT, sandbox
-from test_debs import ENVIRONMENT, inside, machine, run
 
 # Each script starts in a folder with the wheel, the archive and the files of copy_sources().
 PRELUDE = r"""
@@ -120,6 +120,7 @@ python3 -m venv --system-site-packages venv
 
 WHEEL = r"""
 venv/bin/python3 -m pip install -q --no-index klamm-*-cp311-abi3-manylinux_*.whl
+test -s venv/lib/*/site-packages/klamm-*.dist-info/licenses/packaging/NOTICES.txt
 only_bundled venv/lib/*/site-packages/klamm/{_native.abi3.so,bin/*}
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
 """
@@ -131,13 +132,13 @@ sha256sum --quiet --check SHA256SUMS
 for file in klamm-$version{.tar.gz,-linux-*.tar.gz,-*.whl} NOTES.md; do grep -qF "  $file" SHA256SUMS; done
 tar -xzf klamm-$version.tar.gz
 grep -qx "Version: $version" klamm-$version/PKG-INFO
+for top in klamm-$version sdk/licenses; do test -s $top/packaging/NOTICES.txt; done
 klamm-$version/dev help >/dev/null
 cmake -S klamm-$version -B from-sources -G Ninja -DKLAMM_BUILD_TESTS=OFF &>cmake.log
 """
 
 # Continues RELEASE.
 SOURCES = r"""
-for file in *.deb; do grep -qF "  $file" SHA256SUMS; test "$(dpkg-deb --field $file Version)" = $version-1; done
 echo "pip compiles the source distribution: about 10 minutes on two cores"
 venv/bin/python3 -m pip install klamm-$version.tar.gz &>pip.log
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py

@@ -57,7 +57,7 @@ constexpr auto kServerStartOptions = [] {
   words.push_back(nullptr);
   ::execv(program.c_str(), words.data());
   const std::string reason =
-      errno == ENOENT ? "it was not found; install the Debian package klamm-broker" : std::strerror(errno);
+      errno == ENOENT ? "it was not found; install it in the same folder as klamm" : std::strerror(errno);
   throw std::runtime_error("cannot start " + program + ": " + reason);
 }
 

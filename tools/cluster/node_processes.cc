@@ -191,7 +191,7 @@ Status NodeProcesses::start(Slot node) {
   std::error_code error;
   const std::string program = std::filesystem::path(platform::programPath()).parent_path() / "klamm-broker";
   if (!std::filesystem::exists(program, error))
-    return fail(ErrorCode::IoFailed, program + " was not found; install the Debian package klamm-broker");
+    return fail(ErrorCode::IoFailed, program + " was not found; install it in the same folder as klamm");
   std::vector<std::string> words{program, process.node.file, "--cluster-id", clusterId_};
   words.push_back(fmt::format("--log-prefix=(node {}) ", process.node.id));
   for (const auto& [key, value] : process.node.overrides) words.push_back(fmt::format("--override={}={}", key, value));

@@ -224,11 +224,9 @@ void announceAsKafka(bool isBroker) {
     return klamm::hideExpanded(entries, error);
   });
   if (bound || bound.error().context().find(std::strerror(EADDRINUSE)) == std::string::npos) return bound;
-  return klamm::fail(
-      bound.error().code(),
-      fmt::format("{}; another broker may be running (as a service: systemctl status klamm-broker). {}",
-                  bound.error().context(),
-                  hasListeners ? "Stop it, or change the port in listeners" : "--port 0 picks a free port"));
+  return klamm::fail(bound.error().code(), fmt::format("{}; another broker may be running. {}", bound.error().context(),
+                                                       hasListeners ? "Stop it, or change the port in listeners"
+                                                                    : "--port 0 picks a free port"));
 }
 
 [[nodiscard]] klamm::Status serve(const Arguments& arguments, klamm::broker::AsyncLog& lines) {
