@@ -16,15 +16,16 @@ import subprocess
 import sys
 import tempfile
 
+import bundled
 from scikit_build_core.build import prepare_metadata_for_build_wheel
+from bundled import CONDA, ROOT
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOOLS = pathlib.Path(sys.executable).parent
 PROGRAMS = ["bin/klamm", "bin/klamm-broker"]
 C_LIBRARY = "lib/libklamm-c.so.1"
 EXTENSION = "_native.abi3.so"
 GENERATED = ["_c.py", "_constants.py"]
-CONDA = ROOT / "build" / "env" / "dist"
+SBOM = "klamm.cdx.json"
 NOT_BUNDLED = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|klamm.*))\.so")
 
 
@@ -111,24 +112,18 @@ def bundle(tree, top, extension):
     run(TOOLS / "patchelf", "--set-rpath", "$ORIGIN/lib", extension)
 
 
-def write_licences(tree, folder):
-    """Adds the licence of each library in the binaries, in a folder that names its version."""
-    shutil.copy(ROOT / "tools" / "ui" / "web" / "vendor" / "LICENSE.txt", folder / "web-console.txt")
-    if not pathlib.Path(cached(tree, "CMAKE_AR")).parent.resolve().is_relative_to(CONDA.resolve()):
-        return
-    shutil.copytree(tree / "third_party" / "prefix" / "share" / "licenses", folder, dirs_exist_ok=True)
-    shutil.copytree(CONDA / "share" / "licenses" / "libstdc++", folder / "libstdc++")
-    for package in (ROOT / "packaging" / "conda" / "dist.txt").read_text().split("below this line.")[1].split():
-        name = package.replace("=", "-")
-        record = json.loads(next(CONDA.glob(f"conda-meta/{name}-*.json")).read_text())
-        licences = pathlib.Path(record["extracted_package_dir"]) / "info" / "licenses"
-        if not licences.is_dir():
-            sys.exit(f"conda's cache no longer has the licence of {name}; delete {CONDA} and try again")
-        shutil.copytree(licences, folder / name)
+def add_licences_and_sbom(tree, info):
+    libraries = list(bundled.web_libraries())
+    # Other trees use the system's libraries, for which there is no list.
+    if pathlib.Path(cached(tree, "CMAKE_AR")).parent.resolve().is_relative_to(CONDA.resolve()):
+        libraries += bundled.native_libraries(tree)
+    bundled.write_licences(libraries, info / "licenses")
+    bundled.write_sbom(libraries, cached(tree, "CMAKE_PROJECT_VERSION"), info / "sboms" / SBOM)
 
 
 def make_archive(top, info):
     shutil.copytree(info / "licenses", top / "licenses")
+    shutil.copy(info / "sboms" / SBOM, top)
     named = top.rename(top.with_name(f"{info.stem}-linux-{platform.machine()}"))
     archive = top.with_name(f"{named.name}.tar.gz")
     run("tar", "--sort=name", "--owner=0", "--group=0", "--mode=a+rX", "-czf", archive, "-C", top.parent, named.name)
@@ -171,7 +166,7 @@ def main():
             shutil.copy(tree / "python" / "klamm" / name, package)
         with contextlib.redirect_stdout(None):
             info = package.parent / prepare_metadata_for_build_wheel(str(package.parent))
-        write_licences(tree, info / "licenses")
+        add_licences_and_sbom(tree, info)
         for made in (make_wheel(top, package, info), make_archive(top, info)):
             print(f"{made.stat().st_size / 1e6:5.1f} MB  {pathlib.Path(sys.argv[2]) / made.name}")
             shutil.move(made, output)

@@ -2,19 +2,21 @@
 """Uses the wheel, the archive and the container image as a new user would.
 
 usage: test_dist.py local BUILD_TREE   packs the build, and uses the wheel and the archive on this machine
-       test_dist.py oldest FOLDER      checks the symbols of those in FOLDER, and uses them with glibc 2.28 and GCC 11
+       test_dist.py oldest FOLDER      checks the symbols and SBOMs in FOLDER, and uses it with glibc 2.28 and GCC 11
        test_dist.py sources FOLDER     checks a release's checksums, and compiles and uses its source distribution
        test_dist.py bare FOLDER        uses the binaries on a bare Debian 12 and 13, then builds and runs the image
        test_dist.py image FOLDER       only builds and runs the image
 
 The last two need root, debootstrap, mounts and Debian's mirror; otherwise they exit with 77.
 """
+import json
 import os
 import pathlib
 import re
 import shutil
 import sys
 import tempfile
+import zipfile
 
 from bare_debian import ENVIRONMENT, inside, machine, run
 from commands import expect
@@ -175,6 +177,7 @@ unset_rpath client; only_old ./client; old ./client "$plain" >client.log
 # Runs inside the image. Node 1 starts with a peer whose name does not resolve, as happens with compose.
 IN_IMAGE = r"""
 test "$(id -un)" = appuser
+grep -q openssl /opt/kafka/klamm.cdx.json
 await() { for _ in $(seq 600); do nc -z localhost "$1" && return; sleep 0.2; done; false; }
 tool() { "/opt/kafka/bin/kafka-$1.sh" "${@:2}" --bootstrap-server localhost:9092 2>>tools.log; }
 KAFKA_PORT=tcp://10.0.0.1:9092 /etc/kafka/docker/run &>default.log &
@@ -198,8 +201,8 @@ await 9091; await 9092; echo tea | tool console-producer --topic orders
 """
 
 CONDA = ROOT / "build" / "env" / "dist"
-BUNDLED = """asio cli11 cpp-expected fmt libboost libdeflate libstdc++ lz4 nlohmann openssl prometheus protobuf re2
-    snappy xxhash zlib zstd"""
+BUNDLED = """asio cli11 cpp-expected fmt htm libboost-headers libdeflate libstdc++ lz4-c nlohmann_json openssl preact
+    prometheus-cpp protobuf re2 snappy xxhash zlib zstd"""
 
 
 def copy_sources(folder):
@@ -220,6 +223,50 @@ def make_venv(work):
     (own / "pytest.pth").write_text(str(with_pytest))
 
 
+def read_sbom(work):
+    """Returns {name: version} from the SBOM, which must be the same in the unpacked archive and in the wheel."""
+    text = (work / "sdk" / "klamm.cdx.json").read_text()
+    (info,) = (path for path in zipfile.Path(next(work.glob("*.whl"))).iterdir() if path.name.endswith(".dist-info"))
+    expect((info / "sboms" / "klamm.cdx.json").read_text() == text, "the wheel and the archive have different SBOMs")
+    expect(not re.search(r'"/|://', text), "the SBOM has a path or an address")
+    components = json.loads(text)["components"]
+    for fields in components:
+        name, version = fields["name"], fields["version"]
+        expect(fields["licenses"][0]["expression"], f"the SBOM has no licence for {name}")
+        expect(f"@{version}" in fields["purl"], f"the purl of {name} lacks its version")
+        for licences in (work / "sdk" / "licenses", info / "licenses"):
+            expect(any((licences / f"{name}-{version}").iterdir()), f"{licences} lacks {name}")
+    return {fields["name"]: fields["version"] for fields in components}
+
+
+def web_versions():
+    text = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob("tools/ui/web/vendor/*.js"))
+    return {name.lower(): version for name, version in re.findall(r"^// (\w+) ([\d.]+),", text, re.M)}
+
+
+def check_portable_sbom(work):
+    """Compares the SBOM with the pinned versions, the compiler, and the shared libraries that were really packed."""
+    listed = read_sbom(work)
+    static = (ROOT / "packaging" / "third_party" / "CMakeLists.txt").read_text()
+    pinned = {
+        **dict(re.findall(r"^library\((\S+) \S+_([\d.]*\d)", static, re.M)),
+        **dict(re.findall(r"^(\S+)=(.*)", (ROOT / "packaging" / "conda" / "dist.txt").read_text(), re.M)),
+        **web_versions(),
+        "libstdc++": run(CONDA / "bin" / "g++", "-dumpfullversion", capture_output=True).stdout.strip(),
+    }
+    expected = {name: pinned[name] for name in BUNDLED.split()}
+    expect(listed == expected, f"the SBOM and the build differ in {sorted(listed.items() ^ expected.items())}")
+    records = [json.loads(path.read_text(encoding="utf-8")) for path in CONDA.glob("conda-meta/*.json")]
+    owners = {file: record for record in records for file in record["files"]}
+    for path in work.glob("sdk/lib/libklamm-*"):
+        if not path.name.startswith("libklamm-c."):
+            owner = owners[f"lib/lib{path.name.removeprefix('libklamm-')}"]
+            name = "zlib" if owner["name"] == "libzlib" else owner["name"]  # conda-forge splits that package
+            expect(listed.get(name) == owner["version"], f"the SBOM lacks {name} {owner['version']} ({path.name})")
+    crypto = next(work.glob("sdk/lib/libklamm-crypto.*")).read_bytes()
+    expect(f"OpenSSL {listed['openssl']} ".encode() in crypto, "the SBOM names another OpenSSL than the bundled one")
+
+
 def local(tree, work):
     made, work = work / "made", work / "release"
     run(peers.packers(), ROOT / "packaging" / "dist" / "make_dist.py", tree, made)
@@ -227,6 +274,7 @@ def local(tree, work):
     copy_sources(work)
     make_venv(work)
     run_script(ARCHIVE + SDK + WHEEL + RELEASE, work)
+    expect(read_sbom(work) == web_versions(), "the SBOM must have the web console's libraries")
 
 
 def sources(folder, work):
@@ -254,9 +302,7 @@ def oldest(folder, work):
     for top in (work / "sdk", work / "wheel" / "klamm"):
         for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.rglob("*.so*")):
             check_binary(path)
-    for licences in (work / "sdk" / "licenses", *work.glob("wheel/*.dist-info/licenses")):
-        for name in BUNDLED.split():
-            expect(any(licences.glob(f"{name}*/*")), f"{licences} lacks {name}")
+    check_portable_sbom(work)
     print("used the archive and the wheel with glibc 2.28, and the C++ library with the libstdc++ of GCC 11")
 
 
