@@ -27,8 +27,4 @@ fi
 build portable installed klamm-python
 python3 -m pip install -q --disable-pip-version-check --root-user-action ignore -r packaging/dist/requirements.txt
 python3 packaging/dist/make_dist.py build/portable build/dist
-[ $# -gt 0 ] || exit 0
-python3 tests/package/test_dist.py oldest build/dist
-[ "$(id -u)" -eq 0 ] || skip "a bare Debian in a chroot needs root"
-(install_packages debootstrap buildah namespaces) || skip "it needs packages that cannot be installed"
-exec python3 tests/package/test_dist.py bare build/dist
+[ $# -eq 0 ] || exec packaging/dist/test.sh build/dist

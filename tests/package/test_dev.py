@@ -206,6 +206,17 @@ class DevTest(unittest.TestCase):
             self.assertRegex(self.said, "install takes|cannot write")
             self.assertNotIn("cmake", self.calls)
 
+    def test_release_test_uses_the_files_that_were_made_and_builds_nothing(self):
+        self.assertFalse(self.dev("release", "test"))
+        self.assertIn("run ./dev release first", self.said)
+        (self.clone / "build/artifacts").mkdir(parents=True)
+        (self.clone / "build/artifacts/SHA256SUMS").touch()
+        self.imitate("id", script="echo 0")
+        self.imitate("apt-get")
+        self.assertTrue(self.dev("release", "test"), self.said)
+        self.assertEqual(re.findall(r"test_dist.py (\w+) build/artifacts", self.calls), ["oldest", "bare", "sources"])
+        self.assertNotRegex(self.calls, "make_dist|release.py|ninja -C")
+
     def test_each_help_fits_a_screen_and_needs_no_tools(self):
         for tool in "cmake", "ninja", "python3", "c++", "g++":
             (self.bin / tool).unlink()
