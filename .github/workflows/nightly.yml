@@ -43,3 +43,85 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/full ${{ matrix.part }}
+
+  without-root:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      image: debian:12
+      options: --init
+    steps:
+      - name: Install Git and Python
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates python3
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - name: Create an ordinary user
+        run: |
+          install -m 755 "$(command -v micromamba)" /usr/local/bin
+          useradd --create-home user
+          cp -R . /home/user/klamm
+          chown -R user /home/user/klamm
+      - run: runuser --login user --command 'klamm/dev demo'
+      - run: runuser --login user --command 'klamm/dev install sdk && sdk/bin/klamm --version'
+      - run: runuser --login user --command 'klamm/dev test'
+
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 90
+    container:
+      image: debian:12
+      options: --privileged --init  # the packages are tested in a chroot
+    env:
+      LANG: C.UTF-8
+    steps:
+      - name: Install Git
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: ./dev demo
+      - run: ./dev test
+      - run: ./dev release dist test
+      - uses: actions/upload-artifact@v4
+        with:
+          name: linux-arm64
+          path: build/dist
+
+  macos:
+    runs-on: macos-15  # the first whose default Xcode is 16
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - name: Add the second loopback address that some tests need
+        run: sudo ifconfig lo0 alias 127.0.0.2
+      - run: /bin/bash dev demo  # the system's Bash 3.2
+      - run: /bin/bash dev test
+      - run: /bin/bash dev release dist
+      - uses: actions/upload-artifact@v4
+        with:
+          name: macos-arm64
+          path: build/dist
+
+  cross:
+    strategy:
+      fail-fast: false
+      matrix:
+        arguments: [arm64, "arm64 '^unit[.]'", macos, newest, gcc11, musl]
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: debian:12
+      options: --init
+    steps:
+      - name: Install Git and Python
+        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates python3
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: ./dev stress package.toolchains.${{ matrix.arguments }}
