@@ -75,7 +75,7 @@ using DoneCallback = std::function<void(const Error&)>;
 
 /// Prints a code's name and number: "LEADER_NOT_AVAILABLE (5)".
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, ErrorCode code);
-/// Prints an error's message, or "no error". So do std::format and fmt. Include fmt 9 before Klamm's headers.
+/// Prints an error's message, or "no error". So do std::format and fmt. If you use fmt 9, include it first.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const Error& error);
 
 }  // namespace klamm

@@ -13,7 +13,8 @@
 namespace klamm {
 
 /// A std::optional of a string or string view, for which a null pointer means the same as std::nullopt. A plain
-/// std::optional would try to read text from the pointer, and crash. Threading: value type.
+/// std::optional would try to read text from the pointer, and crash. To hash or sort these values, copy them to a
+/// std::optional. Threading: value type.
 template <class Text>
 class OptionalText : public std::optional<Text> {
   using Base = std::optional<Text>;
@@ -43,18 +44,30 @@ class OptionalText : public std::optional<Text> {
   }
 };
 
+/// Lets fmt print it as it prints a std::optional.
+template <class Text>
+[[nodiscard]] const std::optional<Text>& format_as(const OptionalText<Text>& text) {  // NOLINT(*-identifier-naming)
+  return text;
+}
+
 // Without these, std::optional's operators would take an OptionalText for a value, and two nulls would differ.
-template <class A, class B>
-[[nodiscard]] bool operator==(const OptionalText<A>& a, const std::optional<B>& b) {
-  return static_cast<const std::optional<A>&>(a) == b;
-}
-template <class A, class B>
-[[nodiscard]] bool operator==(const OptionalText<A>& a, const OptionalText<B>& b) {
-  return a == static_cast<const std::optional<B>&>(b);
-}
-/// Refused, because GCC 12 cannot order a class derived from std::optional. Copy the text to a std::optional first.
-template <class A, class B>
-void operator<=>(const OptionalText<A>&, const std::optional<B>&) = delete;
+#define KLAMM_COMPARE(op, Left, Right)                                                         \
+  template <class A, class B>                                                                  \
+  [[nodiscard]] bool operator op(const Left<A>& a, const Right<B>& b) {                        \
+    return static_cast<const std::optional<A>&>(a) op static_cast<const std::optional<B>&>(b); \
+  }
+#define KLAMM_COMPARE_ALL(op)                    \
+  KLAMM_COMPARE(op, OptionalText, OptionalText)  \
+  KLAMM_COMPARE(op, OptionalText, std::optional) \
+  KLAMM_COMPARE(op, std::optional, OptionalText)
+KLAMM_COMPARE_ALL(==)
+KLAMM_COMPARE_ALL(!=)
+KLAMM_COMPARE_ALL(<)
+KLAMM_COMPARE_ALL(<=)
+KLAMM_COMPARE_ALL(>)
+KLAMM_COMPARE_ALL(>=)
+#undef KLAMM_COMPARE_ALL
+#undef KLAMM_COMPARE
 
 namespace detail {
 template <class T>

@@ -57,9 +57,9 @@ struct OffsetAndTimestamp {
 ///     producer.send({.topic = "orders", .key = "k1", .value = "v1"}, callback);
 ///     producer.send({.topic = "orders", .key = "k1"}, callback);               // value == nullopt: a tombstone
 ///
-/// The key and the value work like std::optional. For text, a null pointer also means null. Views must stay valid only
-/// until send() returns, because send() encodes the record. `timestamp` is in milliseconds since the Unix epoch and
-/// defaults to the current time. Threading: value type.
+/// The key and the value are a std::optional, or for text an OptionalText, which also takes nullptr. Views must stay
+/// valid only until send() returns, because send() encodes the record. `timestamp` is in milliseconds since the Unix
+/// epoch and defaults to the current time. Threading: value type.
 template <class K, class V>
 struct ProducerRecord {
   TopicName topic = {};
@@ -83,7 +83,7 @@ struct RecordMetadata {
 };
 
 /// These print "orders-3", "[orders-0, orders-1]", "42 (epoch 1)", "{orders-0=42}", "42 at 1700000000000 ms" and
-/// "orders-3@42". std::format and fmt also print a TopicPartition. Include fmt 9 before Klamm's headers.
+/// "orders-3@42". std::format and fmt also print a TopicPartition. If you use fmt 9, include it first.
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
 KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);

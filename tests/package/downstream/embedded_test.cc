@@ -7,6 +7,7 @@
 #include <klamm/producer.h>
 #include <klamm/version.h>
 
+#include <optional>
 #include <string>
 
 #ifdef PACKAGE_VERSION
@@ -36,6 +37,14 @@ TEST(Orders, SurviveALostResponse) {
   };
   const auto report = klamm::broker::explore({.program = order, .faults = {"lose-response"}});
   EXPECT_TRUE(report.passed) << report.text;
+}
+
+// The unit tests usually run with Clang, but GCC chooses other operators.
+TEST(Records, HaveNullKeysThatEqualAnEmptyOptional) {
+  const klamm::ProducerRecord<std::string, std::string> record{.key = nullptr};
+  const std::optional<std::string> none;
+  EXPECT_TRUE(none == record.key && record.key == none);
+  EXPECT_FALSE(none != record.key || record.key != none);
 }
 
 TEST(Broker, SaysWhichSettingItRefuses) {

@@ -54,7 +54,7 @@ struct EmbeddedOptions {
 /// The values of records. std::nullopt is a null value.
 using Values = std::vector<std::optional<std::string>>;
 /// The names and values of a record's headers.
-using StoredHeaders = std::vector<std::pair<std::string, OptionalText<std::string>>>;
+using StoredHeaders = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
 /// A record that Embedded::records() has read. It owns its data.
 struct StoredRecord {
