@@ -44,6 +44,7 @@ def from_c(text):
     """Marks the comments of a C header as documentation, and its banners as groups. Drops the introduction."""
     text = re.sub(r"(?<=\S)( +)/\* ", r"\1/**< ", text.split("*/", 1)[1])
     text = text.replace("enum klamm_error_code ", "enum ")  # Sphinx would confuse it with the function
+    text = re.sub(r".*\n(#define KLAMM_VERSION_.*\n)+", "", text)  # Sphinx refuses these beside version.h's
     first, *rest = re.split(r"/\* ---- (.*?) -+ \*/\n(?:\n/\*(.*)\*/\n\n)?", text)
     for title, note, body in zip(rest[::3], rest[1::3], rest[2::3]):
         first += f"/** @name {title}\n{note or ''} */\n///@{{\n{body}\n///@}}\n"
