@@ -12,7 +12,9 @@ foreach(header config/user.hpp preprocessor/iteration/detail/iter/forward1.hpp u
 endforeach()
 target_include_directories(klamm_http_server SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/renamed)
 target_compile_definitions(klamm_http_server PRIVATE BOOST_DISABLE_ASSERTS)  # in 1.74, a valid last chunk that arrives in pieces fails one
-klamm_layer(klamm_metrics ${src}/metrics INCLUDES ${src} DEPENDS klamm_base klamm_dep::prometheus)
+if(klamm_builds_programs)
+  klamm_layer(klamm_metrics ${src}/metrics INCLUDES ${src} DEPENDS klamm_base klamm_dep::prometheus)
+endif()
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
@@ -66,6 +68,10 @@ if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   endforeach()
 endif()
 
+if(NOT klamm_builds_programs)
+  return()
+endif()
+
 # Only the program serves metrics, so that the library needs no prometheus-cpp.
 add_library(klamm_broker_metrics STATIC ${src}/program/metrics_endpoint.cc)
 klamm_compile_settings(klamm_broker_metrics)
@@ -80,6 +86,6 @@ target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics klamm_dep::cli11
 klamm_drop_unused_libraries(klamm-broker)
 include(cmake/light_start.cmake)
 target_compile_definitions(klamm-broker PRIVATE KLAMM_VERSION="${PROJECT_VERSION}")
-if(klamm_has_programs)
+if(klamm_has_dev_targets)
   add_dependencies(programs klamm-broker)
 endif()

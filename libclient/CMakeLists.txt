@@ -35,7 +35,6 @@ klamm_compile_alone(src/base/crc32c.cc src/consumer/fetch/fetched_partition.cc s
                     src/protocol/decode.cc src/protocol/encode.cc src/protocol/frame.cc)
 klamm_compile_alone(src/base/check.cc)  # the test package.installed.quiet lets only this object abort
 
-# The target that users link. It combines all layers.
 klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing)
 
 if(KLAMM_BUILD_SERDES)

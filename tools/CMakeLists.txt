@@ -91,6 +91,6 @@ add_custom_command(OUTPUT ${man}/klamm.1.gz COMMAND ${CMAKE_COMMAND} -E rm -rf $
 if(KLAMM_INSTALL AND (NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR))  # the programs must run here
   add_custom_target(klamm_help_files ALL DEPENDS ${scripts} ${man}/klamm.1.gz)
 endif()
-if(klamm_has_programs)
+if(klamm_has_dev_targets)
   add_dependencies(programs klamm-cli)
 endif()

@@ -8,7 +8,7 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.c)
 add_library(klamm-python MODULE EXCLUDE_FROM_ALL ${sources})
 target_compile_definitions(klamm-python PRIVATE Py_LIMITED_API=0x030B0000)
 target_compile_options(klamm-python PRIVATE -Wall -Wextra $<$<NOT:$<PLATFORM_ID:Darwin>>:-fno-plt>)
-target_link_libraries(klamm-python PRIVATE klamm::c klamm_dep::python Threads::Threads)
+target_link_libraries(klamm-python PRIVATE klamm-c klamm_dep::python Threads::Threads)
 set_target_properties(klamm-python PROPERTIES C_STANDARD 11 C_VISIBILITY_PRESET hidden OUTPUT_NAME _native PREFIX "" SUFFIX .abi3.so
                                               LIBRARY_OUTPUT_DIRECTORY ${package})
 

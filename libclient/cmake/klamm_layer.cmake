@@ -33,11 +33,14 @@ function(klamm_layer name directory)
   klamm_precompile(${name})
 endfunction()
 
-# klamm_public_target(NAME ALIAS INCLUDE LAYERS...): a target for users. It passes on the public headers in INCLUDE, but none of the
-# layers' include directories and definitions.
+# klamm_public_target(NAME ALIAS INCLUDE LAYERS...): what our own programs link instead of an installed library. It passes on the
+# public headers in INCLUDE, but none of the layers' include directories and definitions. A parent project could not export such a
+# target, so it gets ALIAS from packaging/CMakeLists.txt.
 function(klamm_public_target name alias include)
   add_library(${name} INTERFACE)
-  add_library(${alias} ALIAS ${name})
+  if(PROJECT_IS_TOP_LEVEL)
+    add_library(${alias} ALIAS ${name})
+  endif()
   target_compile_features(${name} INTERFACE cxx_std_20)
   target_compile_options(${name} INTERFACE ${klamm_public_options})
   target_include_directories(${name} INTERFACE ${include})

@@ -57,7 +57,8 @@ function(klamm_limit_exports target map)
   else()
     target_link_options(${target} PRIVATE LINKER:--version-script=${map} LINKER:--exclude-libs,ALL LINKER:-z,nodelete)
     set_property(TARGET ${target} PROPERTY LINK_DEPENDS ${map})
-    if(sanitizers EQUAL -1)  # the sanitizer runtime is linked into the program
+    # A sanitizer's runtime is linked into the program, and a parent project has many ways to turn one on.
+    if(PROJECT_IS_TOP_LEVEL AND sanitizers EQUAL -1)
       target_link_options(${target} PRIVATE LINKER:--no-undefined)
     endif()
   endif()

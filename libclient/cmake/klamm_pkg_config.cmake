@@ -23,7 +23,7 @@ function(klamm_pkg_config name description requires_private libs_private)
   endif()
   foreach(suffix .pc -link.pc)
     configure_file(${PROJECT_SOURCE_DIR}/packaging/klamm${suffix}.in ${CMAKE_CURRENT_BINARY_DIR}/${name}${suffix} @ONLY)
-    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}${suffix} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libklamm-dev)
+    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}${suffix} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
   endforeach()
 endfunction()
 

@@ -93,6 +93,11 @@ class Project(unittest.TestCase):
         self.assertEqual(before - after, set())
         self.assertEqual([entry for entry in after - before if not MAY_BE_ADDED.match(entry.split("=")[0])], [])
 
+    def test_the_embedded_broker_needs_neither_cli11_nor_prometheus(self):
+        hidden = [f"-DKLAMM_{name}_INCLUDE_DIR={self.work}" for name in ("CLI11", "PROMETHEUS")]
+        self.parent(options=[*hidden, "-DKLAMM_BUILD_BROKER=ON"])
+        self.assertRegex(self.parent(options=["-DKLAMM_BUILD_TOOLS=ON"], succeeds=False), "CLI11.* prometheus-cpp")
+
     def test_an_optional_header_is_used_or_its_feature_is_off(self):
         self.write("prefix/include/curl/curl.h", "")
         self.write("prefix/include/gssapi/gssapi_ext.h", "#error this compiler cannot use it\n")

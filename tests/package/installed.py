@@ -397,8 +397,10 @@ def inside(installed, work, *words):
         *words,
     )
     targets = run("ninja", "-C", work / "build", "-t", "targets", "all")
-    unasked = () if "-DKLAMM_BUILD_BROKER=ON" in words else ("klamm-broker", "klamm_handlers")
-    for word in ("klamm_tools", "klamm_serdes", "unit_", "libklamm_shared", "libklamm-c", "simple-producer", *unasked):
+    unasked = ["klamm_tools", "klamm-broker", "klamm_serdes", "unit_", "libklamm.so", "libklamm-c", "simple-producer"]
+    if "-DKLAMM_BUILD_BROKER=ON" not in words:
+        unasked.append("klamm_handlers")
+    for word in unasked:
         expect(word not in targets, f"a project with Klamm inside would build {word}")
     script = "\n".join(path.read_text() for path in (work / "build").rglob("cmake_install.cmake"))
     expect("klamm.pc" not in script, "a project with Klamm inside would install Klamm's files")
@@ -409,19 +411,56 @@ def inside(installed, work, *words):
     return work / "build"
 
 
-def check_add_subdirectory(installed, work):
-    """Links the client and the broker into a parent project. To save minutes, it reuses the main build's objects."""
+def inside_with_broker(installed, work, *words):
+    """Like inside(). To save minutes, it reuses the main build's objects."""
     launcher = f"{sys.executable};-ISB;{HERE / 'reuse_objects.py'};{installed.tree}"
     cache = (installed.tree / "CMakeCache.txt").read_text()
-    build = inside(
+    return inside(
         installed,
         work,
         "-DKLAMM_BUILD_BROKER=ON",
         *(f"-D{entry}" for entry in re.findall(r"^(?:CMAKE_BUILD_TYPE|KLAMM_LINK_FMT):.*", cache, re.M)),
         f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}",
+        *words,
     )
+
+
+def check_add_subdirectory(installed, work):
+    """Links the client and the broker into a parent project."""
+    build = inside_with_broker(installed, work)
     run("ninja", "-C", build, "embedded")
     run(build / "embedded")
+
+
+USER_OF_SHOP = """cmake_minimum_required(VERSION 3.25)
+project(user CXX)
+find_package(shop REQUIRED)
+add_executable(user empty.cc)
+target_link_libraries(user PRIVATE shop)
+"""
+
+
+def check_exported(installed, work):
+    """A parent project installs a library that links Klamm, static and then shared. A third project uses that."""
+    build = inside_with_broker(installed, work, "-DFETCH=ON")
+    for is_shared in False, True:
+        prefix, user = work / f"prefix-{is_shared}", work / f"user-{is_shared}"
+        run("cmake", build, "-DKLAMM_INSTALL=ON", f"-DBUILD_SHARED_LIBS={is_shared}", "-DCMAKE_INSTALL_LIBDIR=lib")
+        run("ninja", "-C", build)
+        run(build / "embedded")
+        run("cmake", "--install", build, "--prefix", prefix)
+        kinds = {path.suffix for path in prefix.glob("lib/libklamm*") if path.suffix in (".a", ".so")}
+        expect(kinds == {".so" if is_shared else ".a"}, f"BUILD_SHARED_LIBS={is_shared} installs {kinds}")
+        loads_klamm = any("klamm" in name for name in needed(build / "client"))
+        expect(loads_klamm == is_shared, f"with BUILD_SHARED_LIBS={is_shared}, the program links the other kind")
+
+        user.mkdir()
+        (user / "CMakeLists.txt").write_text(USER_OF_SHOP)
+        (user / "empty.cc").write_text("#include <klamm/producer.h>\n")
+        installed.configure(user, user / "build", f"-DCMAKE_PREFIX_PATH={prefix}")
+        run("cmake", "--build", user / "build")
+        with installed.broker() as address:
+            run(user / "build" / "user", address, env={**os.environ, "LD_LIBRARY_PATH": str(prefix / "lib")})
 
 
 # What libklamm.so may load: OpenSSL, the four codecs, and the runtime.
@@ -447,7 +486,7 @@ def check_fetch_content(installed, work):
     with installed.broker() as address:
         run(build / "minimal", address)
 
-    run("cmake", build, "-DKLAMM_INSTALL=ON", "-DKLAMM_LIBRARIES=shared", "-DCMAKE_INSTALL_LIBDIR=lib")
+    run("cmake", build, "-DKLAMM_INSTALL=ON", "-DKLAMM_LIBRARIES=static;shared", "-DCMAKE_INSTALL_LIBDIR=lib")
     run("ninja", "-C", build, slow_after=900)
     run("cmake", "--install", build, "--prefix", work)
     others = [name for name in needed(work / "lib" / "libklamm.so") if not MINIMAL.match(name)]

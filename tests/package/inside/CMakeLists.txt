@@ -1,5 +1,5 @@
 # A project that includes Klamm's sources with add_subdirectory, or with FetchContent if FETCH is on. Its tests use the broker
-# if KLAMM_BUILD_BROKER is on.
+# if KLAMM_BUILD_BROKER is on. With KLAMM_INSTALL, it exports a library that links Klamm.
 cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES CXX)
 option(FETCH "By FetchContent" OFF)
@@ -10,7 +10,8 @@ if(FETCH)
 else()
   add_subdirectory(${KLAMM_SOURCE} klamm)
 endif()
-add_custom_target(programs)  # Klamm uses this name only in its own build
+add_custom_target(programs)  # Klamm uses these names only in its own build
+add_custom_target(installed)
 add_executable(client ${DOWNSTREAM}/client.cc)
 target_link_libraries(client PRIVATE klamm::klamm)
 install(TARGETS client)
@@ -20,4 +21,14 @@ if(KLAMM_BUILD_BROKER)
   find_package(GTest REQUIRED)
   add_executable(embedded ${DOWNSTREAM}/embedded_test.cc)
   target_link_libraries(embedded PRIVATE klamm::klamm klamm::broker GTest::gtest_main)
+endif()
+if(KLAMM_INSTALL)
+  add_library(shop ${DOWNSTREAM}/client.cc)  # it has main(), so a program needs no code of its own
+  target_link_libraries(shop PUBLIC klamm::klamm)
+  install(TARGETS shop EXPORT shop)
+  install(EXPORT shop FILE shopTargets.cmake DESTINATION lib/cmake/shop)
+  export(EXPORT shop)
+  file(CONFIGURE OUTPUT shopConfig.cmake
+       CONTENT "include(CMakeFindDependencyMacro)\nfind_dependency(klamm)\ninclude(\${CMAKE_CURRENT_LIST_DIR}/shopTargets.cmake)\n" @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/shopConfig.cmake DESTINATION lib/cmake/shop)
 endif()
