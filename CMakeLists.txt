@@ -59,6 +59,7 @@ endif()
 
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
 include(klamm_dependencies)
+include(klamm_hardening)
 include(klamm_layer)
 include(klamm_linker)
 include(klamm_namespaces)

@@ -74,7 +74,7 @@ foreach(check find_package find_package_static pkg_config)
 endforeach()
 set(options_fetch_content NEEDS clang headers PROPERTIES COST 150)  # it compiles the library
 foreach(check find_package find_package_static pkg_config c headers symbols quiet tools habits completion manual examples absolute_folders add_subdirectory
-              exported fetch_content size)
+              exported fetch_content hardened size)
   klamm_test(package.installed.${check} TIER full REQUIRES installed TIMEOUT 1200 COMMAND ${python} ${here}/installed.py ${check} ${common}
              NEEDS debugger PROPERTIES COST 50 ${options_${check}})
 endforeach()

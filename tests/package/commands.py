@@ -32,3 +32,10 @@ def run(*words, input=None, slow_after=120, **more):
 def expect(true, sentence):
     if not true:
         raise Failure(sentence)
+
+
+def expect_hardened(binary):
+    """Checks for a stack protector, fortified calls and full RELRO."""
+    text = run("readelf", "--wide", "--dyn-syms", "--dynamic", "--segments", binary)
+    for sign in "__stack_chk_fail", "_chk@", "GNU_RELRO", "BIND_NOW":
+        expect(sign in text, f"{binary.name} is not hardened: readelf shows no {sign}")

@@ -22,6 +22,7 @@ MAY_BE_ADDED = re.compile(
     r"KLAMM_|klamm_|(_*pkg_?c\w+|prefix_result$)|[\w-]+_DIR$|_?OPENSSL_|ZLIB_|PKG_CONFIG_|_Python3_"
     r"|FIND_PACKAGE_MESSAGE_|CMAKE_HAVE_\w*PTHREAD|THREADS_"
 )
+HARDENING = "stack-protector|FORTIFY"
 
 
 class Project(unittest.TestCase):
@@ -97,6 +98,16 @@ class Project(unittest.TestCase):
         hidden = [f"-DKLAMM_{name}_INCLUDE_DIR={self.work}" for name in ("CLI11", "PROMETHEUS")]
         self.parent(options=[*hidden, "-DKLAMM_BUILD_BROKER=ON"])
         self.assertRegex(self.parent(options=["-DKLAMM_BUILD_TOOLS=ON"], succeeds=False), "CLI11.* prometheus-cpp")
+
+    def test_hardening_keeps_the_flags_of_a_parent(self):
+        self.parent(options=["-DCMAKE_BUILD_TYPE=Release"])
+        self.assertNotRegex(self.command_of("topic_pattern.cc"), HARDENING)
+
+    def test_hardening_keeps_stronger_levels_and_leaves_sanitizers_alone(self):
+        off = [f"-DKLAMM_BUILD_{part}=OFF" for part in ("BROKER", "TOOLS", "BINDINGS", "EXAMPLES", "TESTS")]
+        for flags in "-fstack-protector-all -D_FORTIFY_SOURCE=3", "-fsanitize=address":
+            self.cmake(ROOT, *off, "-DCMAKE_BUILD_TYPE=Release", f"-DCMAKE_CXX_FLAGS={flags}")
+            self.assertNotRegex(self.command_of("topic_pattern.cc").replace(flags, ""), HARDENING)
 
     def test_an_optional_header_is_used_or_its_feature_is_off(self):
         self.write("prefix/include/curl/curl.h", "")

@@ -18,7 +18,7 @@ import tempfile
 from klammtest.run import PEERS
 
 import installed_tools
-from commands import Failure, expect, run
+from commands import Failure, expect, expect_hardened, run
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -353,6 +353,15 @@ def check_size(installed, work):
     megabytes = sum(path.lstat().st_size for path in installed.prefix.rglob("*")) / 1e6
     print(f"the installation takes {megabytes:.0f} MB")
     expect(installed.debug or megabytes <= 150, "the limit is 150 MB")
+
+
+def check_hardened(installed, work):
+    """The programs and shared libraries of an optimized build are hardened."""
+    if installed.debug:
+        print("this build is not optimized")
+        sys.exit(77)
+    for path in installed.program("klamm"), installed.program("klamm-broker"), *installed.libraries.glob("*.so"):
+        expect_hardened(path)
 
 
 def check_examples(installed, work):

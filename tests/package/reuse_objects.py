@@ -26,7 +26,8 @@ def klamm_sources(path):
 
 
 def definitions(words):
-    return {word for word in words if word.startswith("-D")}
+    """Leaves out the hardening, which only Klamm's own build has."""
+    return {word for word in words if word.startswith("-D") and "_FORTIFY_SOURCE" not in word}
 
 
 @functools.cache

@@ -19,7 +19,7 @@ import tempfile
 import zipfile
 
 from bare_debian import ENVIRONMENT, inside, machine, run
-from commands import expect
+from commands import expect, expect_hardened
 from klammtest import peers
 from klammtest.run import ROOT, sandbox
 
@@ -302,6 +302,8 @@ def oldest(folder, work):
     for top in (work / "sdk", work / "wheel" / "klamm"):
         for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.rglob("*.so*")):
             check_binary(path)
+        for name in ("bin/klamm", "bin/klamm-broker", "lib/libklamm-c.so.1"):
+            expect_hardened(top / name)
     check_portable_sbom(work)
     print("used the archive and the wheel with glibc 2.28, and the C++ library with the libstdc++ of GCC 11")
 
