@@ -18,7 +18,7 @@ debian_packages() {
     qemu) echo qemu-aarch64=qemu-user ;;
     sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
     kafka | olderkafka | streams | spring | junit | avro | oteljava) echo "python3=python3 $java" ;;
-    confluent | aiokafka | kafkapython | schemas | otelpython) echo "$pip" ;;
+    confluent | aiokafka | kafkapython | schemas | otelpython | conan) echo "$pip" ;;
     pytest | fastapi) echo "python3-dev $pip" ;;
     packers) echo "python3-dev $pip strip=binutils" ;;
     linters) echo "python3=python3 $pip flake8=flake8 shellcheck=shellcheck" ;;
@@ -30,6 +30,7 @@ debian_packages() {
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     proxies) echo microsocks=microsocks tinyproxy=tinyproxy-bin ;;
     sphinx) echo "doxygen=doxygen python3-dev $pip" ;;
+    vcpkg) echo curl=curl zip=zip unzip=unzip ca-certificates ;;
     headers) echo ca-certificates ;;
     benchmark) echo libbenchmark-dev ;;
     libuv) echo libuv1-dev ;;
@@ -43,7 +44,7 @@ debian_packages() {
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf)
-downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx '  # these also fetch programs into build/peers
+downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx conan vcpkg '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 

@@ -6,6 +6,12 @@ klamm_test(package.wheel_on_pythons LONG "the Python tests on an installed wheel
            TARGETS installed klamm-python klamm-test-certificates NEEDS packers pytest otelpython schemas oidc kafka openssl kerberos
            COMMAND ${python} ${here}/wheel_on_pythons.py)
 
+# Each compiles Klamm.
+foreach(manager conan vcpkg)
+  klamm_test(package.managers.${manager} TIER full NEEDS ${manager} build clang TIMEOUT 2400 COMMAND ${python} ${here}/managers.py ${manager}
+             PROPERTIES COST 300)
+endforeach()
+
 # Builds with other toolchains.
 klamm_test(package.toolchains.arm64 LONG "the demo or the tests on ARM64, under qemu-user"
            COMMAND ${here}/toolchains/arm64.sh)

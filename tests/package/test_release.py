@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Checks the conditions of a release, and that the third-party notices are complete."""
 import fnmatch
+import json
 import pathlib
 import re
 import subprocess
@@ -32,6 +33,10 @@ class Release(unittest.TestCase):
         done = subprocess.run(check, capture_output=True, text=True)
         self.assertEqual(done.returncode, 1)
         self.assertRegex(done.stderr, "uncommitted.*\n.*CHANGELOG.md.*7.2.0.*\n.*7.2.0; run ./dev bench")
+
+    def test_the_vcpkg_port_has_the_version_of_the_project(self):
+        version = subprocess.check_output([sys.executable, PACKAGING / "release.py", "version"], text=True).strip()
+        self.assertEqual(json.loads((PACKAGING / "vcpkg" / "klamm" / "vcpkg.json").read_text())["version"], version)
 
     def test_notices_cover_each_library_that_is_compiled_in(self):
         libraries = (ROOT / "libclient" / "cmake" / "klamm_libraries.cmake").read_text().split("klamm_library(")[1:]

@@ -24,8 +24,13 @@ KAFKA_PYTHON = "kafka-python==3.0.13"
 OTEL_PYTHON = "pytest==9.2.0 opentelemetry-sdk==1.45.1 opentelemetry-instrumentation-confluent-kafka==0.66b1"
 # conda-forge's later builds need a newer libstdc++ than Debian 12 has.
 OTEL_CPP = {
-    "headers-1.21.0-ha770c72_0": "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17",
-    "1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
+    "libopentelemetry-cpp-headers-1.21.0-ha770c72_0": "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17",
+    "libopentelemetry-cpp-1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
+}
+CONAN = "conan==2.36.0"
+VCPKG = {
+    "vcpkg-2023.04.15-ha770c72_2": "241bc06eb7d9cbf208eff1ac4c3f126b8c6f5081c11e15c5f64b63ccb281cf5f",
+    "vcpkg-tool-2023.03.14-hcb278e6_0": "540afa9a6b8fa09937828a53d4b977b79ce6e2d24483d32236392a74bdc5ac28",
 }
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0 uvloop==0.24.0 gevent==26.9.0"
 CLOCKS = "freezegun==1.5.5 time-machine==3.6.0"
@@ -351,22 +356,37 @@ def kotel():
     return go_program("kotel")
 
 
+def unpack_conda_packages(folder, packages):
+    """Unpacks conda-forge's packages for Linux on x86-64, given as {name with build: SHA-256}."""
+    for package, pinned in packages.items():
+        url = f"https://conda.anaconda.org/conda-forge/linux-64/{package}.conda"
+        with urllib.request.urlopen(url, timeout=60) as response:
+            archive = response.read()
+        if hashlib.sha256(archive).hexdigest() != pinned:
+            sys.exit(f"peers: the SHA-256 of {url} is not {pinned}")
+        (folder / "archive").write_bytes(archive)
+        for layer in ("archive", f"pkg-{package}.tar.zst"):
+            run("cmake", "-E", "tar", "xf", layer, cwd=folder)
+
+
 def otel_cpp():
     """Unpacks OpenTelemetry's C++ headers, and its libraries for Linux on x86-64."""
+    return fetch_once("otel-cpp", " ".join(OTEL_CPP), lambda folder: unpack_conda_packages(folder, OTEL_CPP))
+
+
+def conan():
+    """Returns the folder that has the program conan."""
+    return install("conan", CONAN)
+
+
+def vcpkg():
+    """Returns a VCPKG_ROOT for Linux on x86-64."""
 
     def fetch(folder):
-        for build, pinned in OTEL_CPP.items():
-            package = f"libopentelemetry-cpp-{build}"
-            url = f"https://conda.anaconda.org/conda-forge/linux-64/{package}.conda"
-            with urllib.request.urlopen(url, timeout=60) as response:
-                archive = response.read()
-            if hashlib.sha256(archive).hexdigest() != pinned:
-                sys.exit(f"peers: the SHA-256 of {url} is not {pinned}")
-            (folder / "archive").write_bytes(archive)
-            for layer in ("archive", f"pkg-{package}.tar.zst"):
-                run("cmake", "-E", "tar", "xf", layer, cwd=folder)
+        unpack_conda_packages(folder, VCPKG)
+        (folder / "bin" / "vcpkg").rename(folder / "share" / "vcpkg" / "vcpkg")
 
-    return fetch_once("otel-cpp", f"OpenTelemetry for C++ ({', '.join(OTEL_CPP)})", fetch)
+    return fetch_once("vcpkg", " ".join(VCPKG), fetch) / "share" / "vcpkg"
 
 
 def boost():
@@ -418,6 +438,8 @@ FETCHERS = {
     "otelpython": otel_python,
     "kotel": kotel,
     "boost": boost,
+    "conan": conan,
+    "vcpkg": vcpkg,
     "headers": header_archives,
     "linters": formatters,
 }
