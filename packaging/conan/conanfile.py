@@ -111,9 +111,11 @@ class Klamm(ConanFile):
     def package_info(self):
         # Otherwise klamm::klamm would name the whole package, and a service would link the broker.
         self.cpp_info.set_property("cmake_target_name", "klamm::all")
+        self.cpp_info.set_property("cmake_config_version_compat", "SameMinorVersion")
 
         client = self.add_component("client", "klamm", [])
         client.set_property("cmake_target_name", "klamm::klamm")
+        client.set_property("cmake_components", ["client"])  # CMakeConfigDeps would name it after its target
         for name, (_, files) in LINKED.items():
             if name in self.dependencies.host:
                 client.requires.append(f"{name}::{name}")
