@@ -282,8 +282,7 @@ TEST(NetworkConsumer, CommittingARecordCommitsTheNextOffsetWithItsEpoch) {
   fixture.broker.append(kT0, 3);
   Consumer<std::string, std::string> consumer(std::move(fixture.backend));
   consumer.subscribe({"t"});
-  ConsumerRecords<std::string, std::string> records;
-  for (int polls = 0; polls < 20 && records.empty(); ++polls) records = consumer.poll(Millis(0));
+  const auto records = consumer.poll(std::chrono::seconds(10));
   ASSERT_EQ(records.size(), 3U);
 
   auto record = records.begin();
