@@ -4,7 +4,7 @@
 #define KLAMM_DOTTED(first, second, third) KLAMM_QUOTED(first) "." KLAMM_QUOTED(second) "." KLAMM_QUOTED(third)
 static_assert(std::string_view(KLAMM_VERSION) ==
                   KLAMM_DOTTED(KLAMM_VERSION_MAJOR, KLAMM_VERSION_MINOR, KLAMM_VERSION_PATCH),
-              "klamm/version.h must have the version of project() in CMakeLists.txt");
+              "klamm/version.h must have the version that CMakeLists.txt sets");
 #undef KLAMM_DOTTED
 #undef KLAMM_QUOTED
 
