@@ -54,7 +54,8 @@ cmake/3.25.1
 # With equal flags, ccache serves vcpkg's second build.
 VCPKG_TRIPLET = """
 include("$ENV{VCPKG_ROOT}/triplets/x64-linux.cmake")
-set(VCPKG_CMAKE_CONFIGURE_OPTIONS -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_CXX_FLAGS_RELEASE=-O0 -DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
+set(VCPKG_CMAKE_CONFIGURE_OPTIONS -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_CXX_FLAGS_RELEASE=-O0
+                                  -DCMAKE_CXX_COMPILER_LAUNCHER=ccache)
 """
 
 

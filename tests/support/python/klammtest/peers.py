@@ -24,7 +24,9 @@ KAFKA_PYTHON = "kafka-python==3.0.13"
 OTEL_PYTHON = "pytest==9.2.0 opentelemetry-sdk==1.45.1 opentelemetry-instrumentation-confluent-kafka==0.66b1"
 # conda-forge's later builds need a newer libstdc++ than Debian 12 has.
 OTEL_CPP = {
-    "libopentelemetry-cpp-headers-1.21.0-ha770c72_0": "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17",
+    "libopentelemetry-cpp-headers-1.21.0-ha770c72_0": (
+        "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17"
+    ),
     "libopentelemetry-cpp-1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
 }
 CONAN = "conan==2.36.0"
