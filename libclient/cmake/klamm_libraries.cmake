@@ -48,3 +48,4 @@ klamm_library(protobuf Protobuf "libprotobuf-dev libprotoc-dev" VERSION 3.21 TAR
 # For the tests and examples, which use the targets of these packages directly.
 klamm_library(gtest "GoogleTest with GoogleMock" "libgtest-dev libgmock-dev" VERSION 1.11 TARGETS GTest::gmock FIND_MODULE GTest)
 klamm_library(sqlite SQLite libsqlite3-dev TARGETS SQLite3::SQLite3 SQLite::SQLite3 FIND_MODULE SQLite3 HEADER sqlite3.h LIBRARY sqlite3)
+klamm_library(rdkafka librdkafka librdkafka-dev HEADER librdkafka/rdkafkacpp.h LIBRARY rdkafka++)

@@ -11,7 +11,7 @@ debian_packages() {
         libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
         libgmock-dev nlohmann-json3-dev libboost-dev prometheus-cpp-dev libxxhash-dev \
         libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler \
-        libsqlite3-dev python3-dev make=make ;;  # the user's own CMake project needs make
+        libsqlite3-dev librdkafka-dev python3-dev make=make ;;  # the user's own CMake project needs make
     gcc) echo g++=g++ ;;
     clang) echo clang++=clang ld.lld=lld g++=g++ ;;  # otherwise c++ is Clang, until something else installs g++
     tidy) echo clang-tidy=clang-tidy ;;
@@ -43,7 +43,7 @@ debian_packages() {
   esac
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
-  nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf)
+  nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf librdkafka)
 downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx conan vcpkg '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }

@@ -13,6 +13,7 @@ string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
 set(options_tutorial REQUIRES installed ENVIRONMENT CMAKE_PREFIX_PATH=${CMAKE_BINARY_DIR}/package/prefix CXX=${user_compiler})
+set(options_guide_librdkafka-tests ${options_tutorial} FEATURES RDKAFKA)
 set(options_guide_tls NEEDS openssl)
 set(options_guide_metrics NEEDS prometheus)
 set(options_guide_registry NEEDS curl)
@@ -79,6 +80,7 @@ klamm_test(docs.site TIER full TARGETS programs klamm-python NEEDS sphinx chromi
 
 if(KLAMM_BUILD_EXAMPLES)
   klamm_test(docs.embedded-test TIER full TARGETS embedded-test COMMAND embedded-test)
+  klamm_test(docs.librdkafka-test TIER quick FEATURES RDKAFKA TARGETS librdkafka-test COMMAND librdkafka-test)
   # CTest ignores the exit code of a test that has an expected output, so the shell prints it.
   klamm_test(docs.demo TIER full TARGETS klamm-demo
              COMMAND sh -c [["$0" "$1" && echo "exit code 0"]] $<TARGET_FILE:klamm-demo> ${PROJECT_SOURCE_DIR}/LICENSE

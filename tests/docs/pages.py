@@ -9,7 +9,7 @@ A fence is ```LANGUAGE WORDS...:
     sh, console       run by bash; in console a command begins with "$ ", what follows is what it prints
     text              the previous block's output: "..." matches any text; on its own line, any number of lines
     python NAME       written to the file NAME; python3 then has the package and other Kafka clients
-    cpp NAME.cc       written to that file, for the page's own CMake project
+    cpp NAME.cc       written to that file, for the page's own CMake project; so is NAME.h
     cmake NAME        appended to the file NAME
     properties NAME   written to the file NAME
     java, go, js NAME written to the file NAME, in a project that has a Kafka client for that language
@@ -55,7 +55,7 @@ class Block:
             return "pytest"
         if self.language != "cpp":
             return self.language
-        if len(self.words) == 1 and self.words[0].endswith(".cc"):
+        if len(self.words) == 1 and self.words[0].endswith((".cc", ".h")):
             return "source"
         if re.search(r"\bint main\(", self.code):
             return "program"
