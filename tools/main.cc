@@ -26,11 +26,17 @@ std::string_view toolOfScript(std::string_view program) {
   return {};
 }
 
-int unknownCommand(std::string_view name) {
+std::string adviceFor(std::string_view unknownName) {
+  if (unknownName == "produce") return ". Use klamm send, or klamm console-producer for Kafka's options";
+  if (unknownName == "consume") return ". Use klamm tail, or klamm console-consumer to read in a group";
   std::vector<std::string_view> names;
   for (const Tool& tool : allTools()) names.push_back(tool.name);
-  const std::string guess = didYouMean(name, names);
-  reportError(fmt::format("unknown command '{}'{}", name, guess.empty() ? ". See klamm help --all" : guess));
+  const std::string guess = didYouMean(unknownName, names);
+  return guess.empty() ? ". See klamm help --all" : guess;
+}
+
+int unknownCommand(std::string_view name) {
+  reportError(fmt::format("unknown command '{}'{}", name, adviceFor(name)));
   return 1;
 }
 

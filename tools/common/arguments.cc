@@ -46,17 +46,25 @@ Option findOption(const Command& command, const std::string& name) {
   throw UsageError(sentence);
 }
 
-/// Rewrites the spellings that Kafka's tools accept as "--name": "-name", "--na", "-n" and "-n20". Returns the position
-/// of the "--" that ends the options, or the end.
+/// Returns true for "-n20" and "-K:". Only a number may follow a small letter, or the typo "-tpoic" would be "-t poic".
+bool hasValueAfterLetter(const Command& command, std::string_view word) {
+  const auto option = std::ranges::find(command.options, word[1], &Option::letter);
+  const std::string_view rest = word.substr(2);
+  if (option == command.options.end() || rest.empty()) return false;
+  if (parseDecimal<std::uint64_t>(rest)) return true;
+  const bool isCapital = word[1] >= 'A' && word[1] <= 'Z';
+  return isCapital && option->takes == Takes::Value && (rest == "=" || !rest.starts_with('='));
+}
+
+/// Rewrites the spellings that Kafka's tools and kcat accept as "--name": "-name", "--na", "-n", "-n20" and "-K:".
+/// Returns the position of the "--" that ends the options, or the end.
 std::vector<std::string>::iterator spellOutOptions(const Command& command, std::vector<std::string>& words) {
   auto word = words.begin();
   for (; word != words.end() && *word != "--"; ++word) {
     if (word->size() < 2 || !word->starts_with('-')) continue;
     if (!command.countOption.empty() && word->find_first_not_of("0123456789", 1) == std::string::npos)
       *word = fmt::format("--{}={}", command.countOption, word->substr(1));
-    if (std::ranges::count(command.options, (*word)[1], &Option::letter) > 0 &&
-        parseDecimal<std::uint64_t>(word->substr(2)))
-      word->insert(2, 1, '=');
+    if (hasValueAfterLetter(command, *word)) word->insert(2, 1, '=');
     const std::size_t start = word->starts_with("--") ? 2 : 1;
     const std::size_t end = std::min(word->find('='), word->size());
     if (start == end) continue;

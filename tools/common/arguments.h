@@ -125,9 +125,9 @@ class Arguments {
   bool hasPassword_ = false;
 };
 
-/// Parses the arguments after a command's name. Accepts `--name value`, `--name=value`, `-n20`, unambiguous prefixes,
-/// and one dash instead of two. Words after `--` are positional. Every command has --help and --version. Throws
-/// UsageError for invalid input.
+/// Parses the arguments after a command's name. Accepts `--name value`, `--name=value`, `-n20`, `-K:`, unambiguous
+/// prefixes, and one dash instead of two. Words after `--` are positional. Every command has --help and --version.
+/// Throws UsageError for invalid input.
 [[nodiscard]] Arguments parseArguments(const Command& command, std::vector<std::string> words);
 
 /// Throws UsageError if the verb is missing or unknown, or if an option belongs to another verb.

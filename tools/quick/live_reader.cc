@@ -10,64 +10,77 @@ constexpr Millis kPartitionCheckInterval{1000};
 
 }  // namespace
 
-LiveReader::LiveReader(const Config& config, inspect::Search search, const inspect::Cursor& start,
-                       std::int32_t partitions, std::int64_t startedAt)
-    : reader_(config),
-      consumer_(reader_.consumer(search.isReadCommitted)),
-      search_(std::move(search)),
-      startedAt_(startedAt) {
-  assign(start.empty() ? partitions : std::max(partitions, start.rbegin()->first + 1));
+LiveReader::LiveReader(const Config& config, bool isReadCommitted, std::int64_t startedAt)
+    : reader_(config), consumer_(reader_.consumer(isReadCommitted)), startedAt_(startedAt) {}
+
+void LiveReader::add(const inspect::Search& search, const inspect::Cursor& start, std::int32_t partitions,
+                     inspect::TopicReader::OnRecord onRecord) {
+  if (!start.empty()) partitions = std::max(partitions, start.rbegin()->first + 1);
+  Topic& topic = topics_[search.topic] = {search, std::move(onRecord), partitions};
+  assign();
   for (const TopicPartition& name : consumer_.assignment()) {
+    if (name.topic != search.topic) continue;
     const auto offset = start.find(name.partition);
     consumer_.seek(name, offset != start.end() ? offset->second : 0);
     if (offset != start.end()) continue;
-    paused_.insert(name.partition);
+    topic.paused.insert(name.partition);
     consumer_.pause({name});
   }
 }
 
-void LiveReader::assign(std::int32_t partitions) {
+void LiveReader::assign() {
   TopicPartitions selected;
-  for (std::int32_t partition = 0; partition < partitions; ++partition)
-    if (search_.partition.value_or(partition) == partition) selected.push_back({search_.topic, partition});
+  for (const auto& [name, topic] : topics_)
+    for (std::int32_t partition = 0; partition < topic.partitions; ++partition)
+      if (topic.search.partition.value_or(partition) == partition) selected.push_back({name, partition});
   consumer_.assign(selected);
-  partitions_ = partitions;
 }
 
-void LiveReader::poll(const inspect::TopicReader::OnRecord& onRecord) {
-  for (const auto& record : consumer_.poll(Millis(250)))
-    if (!isBeforeStart(record) && !onRecord(record)) return;
+void LiveReader::poll() {
+  const std::size_t count = topics_.size();
+  for (const auto& record : consumer_.poll(Millis(250))) {
+    const auto topic = topics_.find(record.topic);
+    if (topic != topics_.end() && !topic->second.isBeforeStart(record) && !topic->second.onRecord(record))
+      topics_.erase(topic);
+  }
+  if (topics_.size() < count) assign();
   if (systemClock().now() < checkAt_) return;
-  try {
-    checkPartitions();
-  } catch (const RetriableException&) {  // the consumer logs the cause and keeps trying
+  for (auto& [name, topic] : topics_) {
+    try {
+      checkPartitions(topic);
+    } catch (const RetriableException&) {  // the consumer logs the cause and keeps trying
+    }
   }
   checkAt_ = systemClock().now() + kPartitionCheckInterval;
 }
 
 /// Reading begins before the requested start if that is past the end, or within an open transaction.
-bool LiveReader::isBeforeStart(const inspect::RecordView& record) {
-  if (started_.contains(record.partition)) return false;
-  const auto offset = search_.from.find(record.partition);
-  if (record.timestamp < search_.since || (offset != search_.from.end() && record.offset < offset->second)) return true;
-  started_.insert(record.partition);
+bool LiveReader::Topic::isBeforeStart(const inspect::RecordView& record) {
+  if (started.contains(record.partition)) return false;
+  const auto offset = search.from.find(record.partition);
+  if (record.timestamp < search.since || (offset != search.from.end() && record.offset < offset->second)) return true;
+  started.insert(record.partition);
   return false;
 }
 
-void LiveReader::checkPartitions() {
-  const auto infos = consumer_.partitionsFor(search_.topic, kPartitionCheckInterval);
+void LiveReader::checkPartitions(Topic& topic) {
+  const std::string& name = topic.search.topic;
+  const auto infos = consumer_.partitionsFor(name, kPartitionCheckInterval);
   // A broker with old metadata may report fewer. Dropping a partition for a while would repeat its records.
-  if (std::ssize(infos) > partitions_) assign(static_cast<std::int32_t>(infos.size()));
-  if (std::ranges::none_of(infos, [this](const auto& info) { return info.leader && paused_.contains(info.partition); }))
-    return;
-  inspect::Search forward = search_;
+  if (std::ssize(infos) > topic.partitions) {
+    topic.partitions = static_cast<std::int32_t>(infos.size());
+    assign();
+  }
+  const auto isBack = [&](const PartitionInfo& info) { return info.leader && topic.paused.contains(info.partition); };
+  if (std::ranges::none_of(infos, isBack)) return;
+  inspect::Search forward = topic.search;
   forward.isBackward = false;
-  if (search_.isBackward) forward.since = startedAt_;
+  if (topic.search.isBackward) forward.since = startedAt_;
   const inspect::ReadPlan plan = reader_.plan(forward, {2 * kPartitionCheckInterval});
   for (const auto& [partition, range] : plan.ranges) {
-    if (paused_.erase(partition) == 0) continue;
-    consumer_.seek({search_.topic, partition}, range.begin);
-    consumer_.resume({{search_.topic, partition}});
+    if (topic.paused.erase(partition) == 0) continue;
+    consumer_.seek({name, partition}, range.begin);
+    consumer_.resume({{name, partition}});
   }
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 // Reads the new records for `klamm tail -f`.
 
+#include <map>
 #include <set>
 
 #include "base/clock.h"
@@ -8,28 +9,39 @@
 
 namespace klamm::tools {
 
-/// New partitions and a recreated topic start at their beginning. Threading: one thread.
+/// Reads all topics with one consumer, so that an idle topic does not delay a busy one. New partitions and a recreated
+/// topic start at their beginning. Threading: one thread.
 class LiveReader {
  public:
-  /// `start` lacks the partitions that could not be read. They start where `search` says once they are back, which for
-  /// the last N records is the time `startedAt`, in milliseconds since 1970.
-  LiveReader(const Config& config, inspect::Search search, const inspect::Cursor& start, std::int32_t partitions,
-             std::int64_t startedAt);
+  /// `startedAt` is in milliseconds since 1970.
+  LiveReader(const Config& config, bool isReadCommitted, std::int64_t startedAt);
 
+  /// Adds the topic of `search`. `start` lacks the partitions that could not be read. They start where `search` says
+  /// once they are back, which for the last N records is the time `startedAt`. If `onRecord` returns false, the reader
+  /// drops the topic.
+  void add(const inspect::Search& search, const inspect::Cursor& start, std::int32_t partitions,
+           inspect::TopicReader::OnRecord onRecord);
+  [[nodiscard]] bool hasTopics() const { return !topics_.empty(); }
   /// Waits briefly, and passes on the records that have arrived.
-  void poll(const inspect::TopicReader::OnRecord& onRecord);
+  void poll();
 
  private:
-  void assign(std::int32_t partitions);
-  void checkPartitions();
-  [[nodiscard]] bool isBeforeStart(const inspect::RecordView& record);
+  struct Topic {
+    inspect::Search search;
+    inspect::TopicReader::OnRecord onRecord;
+    std::int32_t partitions = 0;
+    std::set<std::int32_t> paused = {};   ///< their start is not known yet
+    std::set<std::int32_t> started = {};  ///< they have reached --offset or --since
+
+    [[nodiscard]] bool isBeforeStart(const inspect::RecordView& record);
+  };
+
+  void assign();
+  void checkPartitions(Topic& topic);
 
   inspect::TopicReader reader_;
   inspect::ViewConsumer& consumer_;
-  inspect::Search search_;
-  std::int32_t partitions_ = 0;
-  std::set<std::int32_t> paused_;   ///< their start is not known yet
-  std::set<std::int32_t> started_;  ///< they have reached --offset or --since
+  std::map<std::string, Topic, std::less<>> topics_;
   std::int64_t startedAt_;
   TimePoint checkAt_ = {};
 };

@@ -27,6 +27,7 @@ template <class Record>
 struct ShownRecord {
   const Record& stored;
   const schemas::DecodedRecord& decoded;
+  std::string_view topic = stored.topic;
   std::int32_t partition = stored.partition;
   std::int64_t offset = stored.offset;
   std::int64_t timestamp = stored.timestamp;
@@ -68,8 +69,7 @@ std::string utcTimeOf(std::int64_t millis) {
 
 }  // namespace
 
-RecordPrinter::RecordPrinter(std::string topic, RecordLayout layout)
-    : topic_(std::move(topic)), layout_(std::move(layout)), pieces_(1) {
+RecordPrinter::RecordPrinter(RecordLayout layout) : layout_(std::move(layout)), pieces_(1) {
   for (const char* at = layout_.format.c_str(); *at != 0;) {
     const char next = *at++;
     if (next == '\\' && *at != 0 && *at != '%') {
@@ -87,8 +87,6 @@ RecordPrinter::RecordPrinter(std::string topic, RecordLayout layout)
       throw UsageError(fmt::format("--format: '%{:.1}' is not one of %s %S %R %k %K %T %h %t %p %o %%", at));
     }
   }
-  appendJson(topic_);
-  jsonPrefix_ = fmt::format(R"({{"topic":{},"partition":)", take());
 }
 
 inline char* RecordPrinter::reserve(std::size_t bytes) {
@@ -175,7 +173,7 @@ void RecordPrinter::addLetter(char letter, const Record& record) {
       appendNumber(record.timestamp);
       return;
     case 't':
-      appendData(topic_);
+      appendData(record.topic);
       return;
     case 'p':
       appendNumber(record.partition);
@@ -204,7 +202,9 @@ void RecordPrinter::addLetter(char letter, const Record& record) {
 
 template <class Record>
 void RecordPrinter::addJson(const Record& record) {
-  append(jsonPrefix_);
+  append(R"({"topic":")");
+  append(record.topic);  // the name of a topic that exists needs no escaping
+  append(R"(","partition":)");
   appendNumber(record.partition);
   append(R"(,"offset":)");
   appendNumber(record.offset);
@@ -238,6 +238,7 @@ void RecordPrinter::addColumns(const Record& record) {
   };
   widenColumns(record.partition, record.offset, record.key);
   cell(utcTimeOf(record.timestamp), Style::Dim);
+  if (layout_.topicWidth > 0) cell(fmt::format("  {:<{}}", printable(record.topic), layout_.topicWidth), Style::Green);
   cell(fmt::format("  {:>{}}:{:<{}}  ", record.partition, partitionWidth_, record.offset, offsetWidth_), Style::Green);
   cell(fmt::format("{:<{}}  ", printable(Field(record.key).value_or("-")), keyWidth_),
        record.key ? Style::Cyan : Style::Dim);

@@ -14,6 +14,7 @@ struct RecordLayout {
   std::string format = "%s\n";  ///< with kcat's letters and escapes
   bool isTerminal = false;      ///< escapes the control characters in records
   bool hasColor = false;
+  std::size_t topicWidth = 0;  ///< 0 omits the topic's column
 };
 
 /// Collects the text of records. Allocates nothing per record, except for a terminal. record_json.h describes the JSON.
@@ -21,7 +22,7 @@ struct RecordLayout {
 class RecordPrinter {
  public:
   /// Throws UsageError for a bad format.
-  RecordPrinter(std::string topic, RecordLayout layout);
+  explicit RecordPrinter(RecordLayout layout);
 
   /// Widens the columns for a record that will be added later. `decoder` may be null.
   void widenColumnsFor(const inspect::FoundRecord& record, schemas::Decoder* decoder);
@@ -59,10 +60,8 @@ class RecordPrinter {
   void appendJson(Field field);
   void appendJson(Field field, std::string_view name, const schemas::DecodedField* decoded);
 
-  std::string topic_;
   RecordLayout layout_;
   std::vector<FormatPiece> pieces_;
-  std::string jsonPrefix_;
   std::vector<char> buffer_ = std::vector<char>(4096);
   std::size_t size_ = 0;
   std::size_t partitionWidth_ = 1;

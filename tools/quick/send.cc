@@ -1,4 +1,4 @@
-// klamm send: sends its arguments or the lines of standard input to a topic.
+// klamm send: sends its arguments, files or the lines of standard input to a topic.
 
 #include <fmt/format.h>
 #include <klamm/admin.h>
@@ -8,6 +8,7 @@
 #include <atomic>
 #include <mutex>
 
+#include "base/read_file.h"
 #include "base/text.h"
 #include "common/client_log.h"
 #include "common/duration_option.h"
@@ -27,9 +28,10 @@ constexpr Option kSendOptions[] = {
     kQuickConfig,
     kQuickProperty,
     kTopicOption,
+    {"file", Takes::Value, "FILE", "Send the whole file as the value of one record. May be repeated."},
     {"key", Takes::Value, "KEY", "The key of every record.", 'k'},
-    {"key-separator", Takes::Value, "TEXT", "Split each input into a key and a value where this text first occurs.",
-     'K'},
+    {"key-separator", Takes::Value, "TEXT",
+     "Split each input into a key and a value where this text first occurs, as in -K: or -K '\\t'.", 'K'},
     {"header", Takes::Value, "NAME=VALUE",
      "Add a header to every record; NAME alone has a null value. May be repeated.", 'H'},
     {"partition", Takes::Value, "NUMBER", "Send every record to this partition.", 'p'},
@@ -106,7 +108,7 @@ class SendParser {
       : keyEncoding_(sendEncoding(arguments, "key-")),
         valueEncoding_(sendEncoding(arguments, "")),
         key_(arguments.text("key")),
-        separator_(arguments.text("key-separator")),
+        separator_(keySeparator(arguments)),
         partition_(arguments.int32("partition")),
         encoded_{.key = keyEncoding_.schema.has_value(),
                  .value = valueEncoding_.schema.has_value(),
@@ -118,8 +120,6 @@ class SendParser {
     if (keyEncoding_.schema && !key_ && !separator_ && !isJson_)
       throw UsageError("--key-schema needs --key, --key-separator or --json");
     if (encoded_.isAvroJson && !hasSchema()) throw UsageError("--avro-json needs --schema or --key-schema");
-    if (separator_ == "") throw UsageError("--key-separator must not be empty");
-    if (separator_ == "\\t") separator_ = "\t";
     if (partition_.value_or(0) < 0) throw UsageError("--partition must be 0 or more");
     if (repartitions_ && (!isJson_ || partition_)) throw UsageError("--repartition needs --json, and no --partition");
     for (const std::string_view header : arguments.all("header")) {
@@ -190,7 +190,7 @@ class SendParser {
 /// Counts acknowledgements, and reports failures as they happen. Threading: any thread.
 class SendReport {
  public:
-  /// `inputName` is "line" or "value".
+  /// `inputName` is "line", "value" or "file".
   explicit SendReport(std::string_view inputName) : inputName_(inputName) {}
 
   void add(const RecordMetadata& record) {
@@ -329,9 +329,26 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
   }
 }
 
-int runSend(const Arguments& arguments) {
-  const std::vector<std::string> words = topicAndWords(arguments);
+/// Returns the topic, followed by the values or the contents of the files. Reading all files first means that a wrong
+/// name sends nothing and creates no topic.
+std::vector<std::string> topicAndValues(const Arguments& arguments) {
+  std::vector<std::string> words = arguments.words();
+  if (const auto topic = arguments.text("topic")) words.insert(words.begin(), *topic);
   if (words.empty()) throw UsageError("Name a topic, as in: klamm send orders tea");
+  if (!arguments.has("file")) return words;
+  if (words.size() > 1) throw UsageError("--file cannot be used with values. Repeat --file for each file");
+  if (arguments.has("key-separator") || arguments.has("json"))
+    throw UsageError("--file cannot be used with --key-separator or --json. To send a file's lines, use < FILE");
+  for (const std::string& path : arguments.all("file")) {
+    auto contents = readFile(path, ErrorCode::IoFailed, kMaxSendBytes >> 20);
+    if (!contents) throw std::runtime_error(contents.error().context());
+    words.push_back(*std::move(contents));
+  }
+  return words;
+}
+
+int runSend(const Arguments& arguments) {
+  const std::vector<std::string> words = topicAndValues(arguments);
   SendParser parser(arguments);
   PropertyMap properties = quickProperties(arguments, "klamm-send");
   schemas::mergeRegistry(properties, arguments);
@@ -352,7 +369,8 @@ int runSend(const Arguments& arguments) {
     partitionAdmin.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
   }
 
-  SendReport report(words.size() > 1 ? "value" : "line");
+  const char* const valueName = arguments.has("file") ? "file" : "value";
+  SendReport report(words.size() > 1 ? valueName : "line");
   SendProducer producer(config);
   const StopSignal stop;
   const auto sendAll = [&] {
@@ -372,11 +390,12 @@ int runSend(const Arguments& arguments) {
 }  // namespace
 
 extern const Command kSendCommand = {
-    .summary = "Sends each VALUE, or else each line of standard input, to a topic. Stops at the first failure.",
+    .summary = "Sends each VALUE or --file, or else each line of standard input. Stops at the first failure.",
     .usage = "TOPIC [VALUE...] [options]",
     .examples =
         "  klamm send orders --key k1 --header trace=7 tea\n"
-        "  klamm send orders --key-separator : < orders.txt\n"
+        "  klamm send orders -K: < orders.txt\n"
+        "  klamm send photos --key cat --file cat.jpg\n"
         "  klamm send orders --key k1 --null ''\n"
         "  klamm send orders --registry http://localhost:8081 --schema order.avsc '{\"item\":\"tea\"}'\n"
         "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",

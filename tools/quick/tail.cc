@@ -1,4 +1,4 @@
-// klamm tail: prints the last records of a topic, and follows it.
+// klamm tail: prints the last records of topics, and follows them.
 
 #include <fmt/format.h>
 #include <klamm/admin.h>
@@ -34,8 +34,8 @@ constexpr Option kTailOptions[] = {
     kQuickProperty,
     kTopicOption,
     {"records", Takes::Value, "N",
-     "Print the last N records of the whole topic (default 10). With --from-beginning, --since or --offset, stop after "
-     "N records. -5 is short for -n 5.",
+     "Print the last N records of each topic (default 10). With --from-beginning, --since or --offset, print its first "
+     "N from there. -5 is short for -n 5.",
      'n'},
     {"follow", Takes::Nothing, "", "Keep printing new records until Ctrl-C.", 'f'},
     {"from-beginning", Takes::Nothing, "", "Start at the first record."},
@@ -49,6 +49,7 @@ constexpr Option kTailOptions[] = {
     {"partition", Takes::Value, "NUMBER", "Read only this partition.", 'p'},
     {"key", Takes::Value, "KEY", "Print only records with exactly this key.", 'k'},
     {"grep", Takes::Value, "PATTERN", "Print only records whose key, value or headers contain this RE2 pattern."},
+    {"key-separator", Takes::Value, "TEXT", "Print each key, this text and the value, as in -K: or -K '\\t'.", 'K'},
     {"json", Takes::Nothing, "", "Print one JSON object per record, which klamm send --json can read."},
     {"format", Takes::Value, "FORMAT",
      "Print records as kcat -f does: %s value, %S its length, %R that length in 4 bytes, %k key, %K its length, %T "
@@ -81,11 +82,21 @@ std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_v
       fmt::format("--{}: '{}' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z", option, text));
 }
 
+std::vector<std::string> tailTopics(const Arguments& arguments) {
+  std::vector<std::string> topics;
+  for (const auto* names : {&arguments.all("topic"), &arguments.words()}) {
+    for (const std::string& name : *names) {
+      if (arguments.has("follow") && name.find('%') != name.npos)
+        throw UsageError("-f follows; for kcat's -f, use --format");
+      if (std::ranges::count(topics, name) == 0) topics.push_back(name);
+    }
+  }
+  if (topics.empty()) throw UsageError("Name a topic, as in: klamm tail orders");
+  return topics;
+}
+
+/// The result has no topic.
 inspect::Search tailSearch(const Arguments& arguments, const Config& config, schemas::Decoder* decoder) {
-  if (arguments.has("follow") && arguments.words().size() > 1)
-    throw UsageError("Name one topic. -f follows; for kcat's -f, use --format");
-  const std::vector<std::string> words = topicAndWords(arguments);
-  if (words.size() != 1) throw UsageError("Name one topic, as in: klamm tail orders");
   const int starts = arguments.has("from-beginning") + arguments.has("since") + arguments.has("offset");
   if (starts > 1) throw UsageError("Use only one of --from-beginning, --since and --offset");
   if (arguments.text("offset") == "beginning") throw UsageError("--offset takes a number; use --from-beginning");
@@ -96,8 +107,7 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
   const auto until = timeOption(arguments, "until");
   if (until && since > until)
     throw UsageError("--until is before --since. An age counts back from now, as in --since 2h --until 1h");
-  return {.topic = words.front(),
-          .partition = arguments.int32("partition"),
+  return {.partition = arguments.int32("partition"),
           .isBackward = starts == 0,
           .since = since,
           .until = until,
@@ -112,11 +122,22 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
           .decoder = decoder};
 }
 
-RecordLayout tailLayout(const Arguments& arguments) {
-  if (arguments.has("json") && arguments.has("format")) throw UsageError("Use only one of --json and --format");
+std::string keyValueFormat(std::string_view separator) {
+  std::string format = "%k";
+  for (const char c : separator) format.append(c == '%' || c == '\\' ? 2 : 1, c);
+  return format + "%s\n";
+}
+
+RecordLayout tailLayout(const Arguments& arguments, const std::vector<std::string>& topics) {
+  if (arguments.has("json") + arguments.has("format") + arguments.has("key-separator") > 1)
+    throw UsageError("Use only one of --json, --format and --key-separator");
   RecordLayout layout{.isTerminal = isTerminal(1), .hasColor = usesColor()};
+  if (topics.size() > 1)
+    for (const std::string& topic : topics) layout.topicWidth = std::max(layout.topicWidth, topic.size());
   if (arguments.has("format"))
     layout.format = arguments.required("format");
+  else if (const auto separator = keySeparator(arguments))
+    layout.format = keyValueFormat(*separator);
   else if (arguments.has("json"))
     layout.kind = RecordLayout::Kind::Json;
   else if (layout.isTerminal)
@@ -151,54 +172,62 @@ std::unique_ptr<schemas::Decoder> tailDecoder(const Arguments& arguments, const 
   return std::make_unique<schemas::Decoder>(registry, isAvroJson ? AvroStyle::Standard : AvroStyle::Readable);
 }
 
-/// Threading: one thread.
-class TopicTail {
+/// How far one topic has been read. Threading: value type.
+struct TailedTopic {
+  inspect::Search search;
+  std::int32_t partitions = 0;
+  std::size_t remaining = search.isBackward ? SIZE_MAX : search.maxRecords;
+  inspect::ReadPlan plan = {};
+  inspect::Cursor start = {};         ///< where -f begins
+  std::string id = {};                ///< empty unless -f has to notice that the topic was recreated
+  inspect::Search rest = {};          ///< the records that -f has not read yet
+  std::set<std::int32_t> ended = {};  ///< the partitions in which -f has reached --until
+};
+
+/// Prints the topics one after another, and then follows all of them. Threading: one thread.
+class Tail {
  public:
-  TopicTail(const Arguments& arguments, const Config& config, const schemas::Registry& registry)
+  Tail(const Arguments& arguments, const Config& config, const schemas::Registry& registry)
       : decoder_(tailDecoder(arguments, registry)),
         mayHint_(!registry && !arguments.has("raw") && isTerminal(1)),
+        names_(tailTopics(arguments)),
         search_(tailSearch(arguments, config, decoder_.get())),
         filter_(search_),
-        printer_(search_.topic, tailLayout(arguments)),
+        printer_(tailLayout(arguments, names_)),
         streamConfig_(streamConfig(config, hasGap_)),
         streams_(streamConfig_),
-        pages_(inspect::pagingConfig(config)),
-        remaining_(search_.isBackward ? SIZE_MAX : search_.maxRecords) {
+        pages_(inspect::pagingConfig(config)) {
     const bool usesKeys = printer_.printsKeys() || search_.key || !search_.text.empty();
     if (decoder_ && (arguments.has("raw-keys") || !usesKeys)) decoder_->leaveKeysRaw();
   }
 
   int run(const Arguments& arguments, const PropertyMap& properties) {
     const std::int64_t startedAt = systemClock().wallMillis();
-    const TopicCheck topic = checkTopic(properties, search_.topic, search_.timeout);
-    if (topic.partitions == 0)
-      throw std::runtime_error(fmt::format("topic '{}' does not exist{}", search_.topic, topic.suggestion));
-    if (const auto offset = arguments.int64("offset"))
-      for (std::int32_t partition = 0; partition < topic.partitions; ++partition) search_.from[partition] = *offset;
-    inspect::ReadPlan plan = (search_.isBackward ? pages_ : streams_).plan(search_, {search_.timeout});
-    inspect::Cursor start;
-    for (const auto& [partition, range] : plan.ranges) start[partition] = search_.isBackward ? range.end : range.begin;
-    for (const auto& [partition, offset] : search_.from)
-      if (start.contains(partition) && start[partition] > offset)
-        say(fmt::format("Partition {} starts at offset {}; earlier records were deleted.", partition,
-                        start[partition]));
     const bool follows = arguments.has("follow") && !isOver(startedAt);
     // Printing the last records can block for any time, and `start` means nothing in a recreated topic.
     std::optional<Admin> admin;
-    if (follows && search_.isBackward) admin.emplace(configWithTimeout(properties, ClientKind::Admin, search_.timeout));
-    const std::string id = admin ? topicId(*admin) : "";
-    if (search_.isBackward)
-      printLast(plan, start);
-    else if (!follows)
-      stream(plan);
-    flush();
-    if (output_.failed()) return 0;
-    reportGaps(plan);
-    if (!id.empty() && topicId(*admin) != id)
-      for (auto& [partition, offset] : start) offset = 0;
+    std::vector<TailedTopic> topics;
+    for (const std::string& name : names_) {
+      topics.push_back(planTopic(name, properties, arguments.int64("offset")));
+      if (!follows || !search_.isBackward) continue;
+      if (!admin) admin.emplace(configWithTimeout(properties, ClientKind::Admin, search_.timeout));
+      topics.back().id = topicId(*admin, name);
+    }
+    for (TailedTopic& topic : topics) {
+      if (search_.isBackward)
+        printLast(topic);
+      else if (!follows)
+        stream(topic);
+      flush();
+      if (output_.failed()) return 0;
+      reportGaps(topic);
+    }
+    for (TailedTopic& topic : topics)
+      if (!topic.id.empty() && topicId(*admin, topic.search.topic) != topic.id)
+        for (auto& [partition, offset] : topic.start) offset = 0;
     admin.reset();
-    if (follows) follow(start, topic.partitions, startedAt);
-    if (!follows && !hasPrinted_ && plan.failures.empty() && isTerminal(1)) say("No records found.");
+    if (follows) follow(topics, startedAt);
+    if (!follows && !hasPrinted_ && !hasGap_ && isTerminal(1)) say("No records found.");
     return hasGap_ ? 1 : 0;
   }
 
@@ -214,8 +243,32 @@ class TopicTail {
   static constexpr std::size_t kFlushBytes = 64 << 10;
   static constexpr std::size_t kFlushRecords = 4096;  ///< so that a rare match does not wait for the end of the topic
 
-  [[nodiscard]] bool wantsMore() const { return remaining_ > 0 && !output_.failed(); }
+  [[nodiscard]] bool wantsMore(const TailedTopic& topic) const { return topic.remaining > 0 && !output_.failed(); }
   [[nodiscard]] bool isOver(std::int64_t now) const { return search_.until && now - kLateMillis >= *search_.until; }
+
+  /// Puts the topic before a note if there are several.
+  [[nodiscard]] std::string about(std::string_view topic, const std::string& note) const {
+    return names_.size() > 1 ? fmt::format("{}: {}", topic, note) : note;
+  }
+
+  TailedTopic planTopic(const std::string& name, const PropertyMap& properties, std::optional<std::int64_t> offset) {
+    const TopicCheck check = checkTopic(properties, name, search_.timeout);
+    if (check.partitions == 0)
+      throw std::runtime_error(fmt::format("topic '{}' does not exist{}", name, check.suggestion));
+    TailedTopic topic{.search = search_, .partitions = check.partitions};
+    topic.search.topic = name;
+    if (offset)
+      for (std::int32_t partition = 0; partition < topic.partitions; ++partition)
+        topic.search.from[partition] = *offset;
+    topic.plan = (search_.isBackward ? pages_ : streams_).plan(topic.search, {search_.timeout});
+    for (const auto& [partition, range] : topic.plan.ranges) {
+      topic.start[partition] = search_.isBackward ? range.end : range.begin;
+      if (topic.search.from.contains(partition) && range.begin > offset)
+        say(about(name, fmt::format("Partition {} starts at offset {}; earlier records were deleted.", partition,
+                                    range.begin)));
+    }
+    return topic;
+  }
 
   template <class Record>
   void add(const Record& record) {
@@ -233,8 +286,8 @@ class TopicTail {
       const char* const role = isKey ? "key" : "value";
       if (!field->warning.empty() && ambiguities_.size() < kMaxWarnings && !ambiguities_.contains(field->warning)) {
         ambiguities_.insert(field->warning);
-        notes_.push_back(fmt::format("warning: the {} at {}:{} is ambiguous: {}", role, record.partition, record.offset,
-                                     field->warning));
+        notes_.push_back(about(record.topic, fmt::format("warning: the {} at {}:{} is ambiguous: {}", role,
+                                                         record.partition, record.offset, field->warning)));
       }
       if (field->problem.empty() || warnings_ == kMaxWarnings) continue;
       ++warnings_;
@@ -242,87 +295,96 @@ class TopicTail {
                                      record.offset, field->problem);
       if (isKey) note += "; if keys have no schema, add --raw-keys";
       if (warnings_ == kMaxWarnings) note += " (further such warnings are hidden)";
-      notes_.push_back(std::move(note));
+      notes_.push_back(about(record.topic, note));
     }
     return decoded;
   }
 
-  void takeDecoded(const inspect::RecordView& record) {
+  void takeDecoded(TailedTopic& topic, const inspect::RecordView& record) {
     const schemas::DecodedRecord decoded = decode(record);
     if (!filter_.matches(record, decoded)) return;
     printer_.add(record, decoded);
-    --remaining_;
+    --topic.remaining;
   }
 
-  bool take(const inspect::RecordView& record) {
+  bool take(TailedTopic& topic, const inspect::RecordView& record) {
     if (decoder_) {
-      takeDecoded(record);
+      takeDecoded(topic, record);
     } else if (filter_.matches(record)) {
       add(record);
-      --remaining_;
+      --topic.remaining;
     }
     const bool isFull = printer_.size() >= kFlushBytes;
     if (!isFull) ++scanned_;
     if (isFull || scanned_ % kFlushRecords == 0) flush();
-    return wantsMore();
+    return wantsMore(topic);
   }
 
-  void stream(inspect::ReadPlan& plan) {
-    if (wantsMore())
-      streams_.readAll(search_, plan, {search_.timeout}, [this](const auto& record) { return take(record); });
+  bool takeLive(TailedTopic& topic, const inspect::RecordView& record) {
+    if (!search_.until) return take(topic, record);
+    if (record.timestamp >= *search_.until) topic.ended.insert(record.partition);
+    topic.rest.from[record.partition] = record.offset + 1;
+    return topic.ended.contains(record.partition) || take(topic, record);
+  }
+
+  void stream(TailedTopic& topic) {
+    if (!wantsMore(topic)) return;
+    streams_.readAll(topic.search, topic.plan, {search_.timeout},
+                     [&](const auto& record) { return take(topic, record); });
   }
 
   /// Returns an empty string if the topic is missing, or if the cluster has no topic ids.
-  std::string topicId(Admin& admin) const {
+  std::string topicId(Admin& admin, const std::string& name) const {
     try {
-      return admin.describeTopics({search_.topic}, {.timeout = search_.timeout}).values.at(search_.topic).get().topicId;
+      return admin.describeTopics({name}, {.timeout = search_.timeout}).values.at(name).get().topicId;
     } catch (const UnknownTopicOrPartitionException&) {
       return {};
     }
   }
 
-  void reportGaps(const inspect::ReadPlan& plan) {
-    if (!plan.failures.empty()) hasGap_ = true;
-    for (const std::string& note : plan.failureNotes()) reportError(note);
-    for (const std::string& note : plan.transactionNotes()) say(note);
-    if (!plan.unstable.empty()) say("To read past it, add --isolation-level read_uncommitted.");
+  void reportGaps(const TailedTopic& topic) {
+    if (!topic.plan.failures.empty()) hasGap_ = true;
+    for (const std::string& note : topic.plan.failureNotes()) reportError(about(topic.search.topic, note));
+    for (const std::string& note : topic.plan.transactionNotes()) say(about(topic.search.topic, note));
+    if (!topic.plan.unstable.empty()) say("To read past it, add --isolation-level read_uncommitted.");
   }
 
-  void follow(const inspect::Cursor& start, std::int32_t partitions, std::int64_t startedAt) {
-    inspect::Search rest = search_;
-    if (rest.isBackward) {
-      rest.isBackward = false;
-      rest.from = start;
-      rest.since = startedAt;
-    }
-    std::set<std::int32_t> ended;
-    const auto takeUntil = [&](const inspect::RecordView& record) {
-      if (!search_.until) return take(record);
-      if (record.timestamp >= *search_.until) ended.insert(record.partition);
-      rest.from[record.partition] = record.offset + 1;
-      if (ended.contains(record.partition)) return true;
-      return take(record);
-    };
+  void follow(std::vector<TailedTopic>& topics, std::int64_t startedAt) {
     {
-      LiveReader liveReader(streamConfig_, search_, start, partitions, startedAt);
+      LiveReader liveReader(streamConfig_, search_.isReadCommitted, startedAt);
+      for (TailedTopic& topic : topics) {
+        topic.rest = topic.search;
+        if (search_.isBackward) {
+          topic.rest.isBackward = false;
+          topic.rest.from = topic.start;
+          topic.rest.since = startedAt;
+        }
+        if (wantsMore(topic))
+          liveReader.add(topic.search, topic.start, topic.partitions,
+                         [this, &topic](const auto& record) { return takeLive(topic, record); });
+      }
       while (!isOver(systemClock().wallMillis())) {
-        if (!wantsMore() || isOutputClosed()) return;
+        if (!liveReader.hasTopics() || output_.failed() || isOutputClosed()) return;
         if (decoder_) decoder_->expectNewRecords();
-        liveReader.poll(takeUntil);
+        liveReader.poll();
         flush();
       }
     }
     // The live reader may still lag when the time has passed.
-    inspect::ReadPlan plan = streams_.plan(rest, {search_.timeout});
-    if (decoder_) decoder_->expectNewRecords();
-    stream(plan);
-    flush();
-    reportGaps(plan);
+    for (TailedTopic& topic : topics) {
+      if (!wantsMore(topic)) continue;
+      topic.plan = streams_.plan(topic.rest, {search_.timeout});
+      if (decoder_) decoder_->expectNewRecords();
+      stream(topic);
+      flush();
+      reportGaps(topic);
+    }
   }
 
   /// If the records do not fit on one page, the pages only find where they begin.
-  void printLast(inspect::ReadPlan& plan, const inspect::Cursor& ends) {
-    inspect::Search search = search_;
+  void printLast(TailedTopic& topic) {
+    inspect::ReadPlan& plan = topic.plan;
+    inspect::Search search = topic.search;
     inspect::Page page;
     std::size_t found = 0;
     const auto isEmpty = [](const auto& entry) { return entry.second.begin == entry.second.end; };
@@ -332,11 +394,11 @@ class TopicTail {
       found += page.records.size();
     }
     if (const std::string problem = decoder_ ? decoder_->takeProblem() : ""; !problem.empty())
-      notes_.push_back("warning: some of the searched records were not decoded: " + problem);
+      notes_.push_back(about(search.topic, "warning: some of the searched records were not decoded: " + problem));
     if (found > page.records.size() ||
         std::ranges::any_of(page.records, [](auto& record) { return record.omittedHeaders > 0; })) {
-      for (auto& [partition, range] : plan.ranges) range = {range.end, ends.at(partition)};
-      stream(plan);
+      for (auto& [partition, range] : plan.ranges) range = {range.end, topic.start.at(partition)};
+      stream(topic);
       return;
     }
     for (const auto& record : page.records) printer_.widenColumnsFor(record, decoder_.get());
@@ -356,7 +418,8 @@ class TopicTail {
   std::vector<std::string> notes_;  ///< for standard error, after the records that they are about
   std::size_t warnings_ = 0;
   std::set<std::string> ambiguities_;
-  inspect::Search search_;
+  const std::vector<std::string> names_;
+  const inspect::Search search_;  ///< what all topics have in common
   const inspect::RecordFilter filter_;
   RecordPrinter printer_;
   std::atomic<bool> hasGap_ = false;
@@ -364,7 +427,6 @@ class TopicTail {
   inspect::TopicReader streams_;
   inspect::TopicReader pages_;
   Output output_;
-  std::size_t remaining_;
   std::size_t scanned_ = 0;
   bool hasPrinted_ = false;
 };
@@ -375,8 +437,8 @@ int runTail(const Arguments& arguments) {
   schemas::mergeRegistry(properties, arguments);
   const Millis timeout = durationOption(arguments, "timeout", kTailTimeout);
   schemas::defaultRegistryTimeout(properties, timeout);
-  TopicTail tail(arguments, configWithTimeout(properties, ClientKind::Consumer, timeout),
-                 arguments.has("raw") ? nullptr : schemas::openRegistry(properties));
+  Tail tail(arguments, configWithTimeout(properties, ClientKind::Consumer, timeout),
+            arguments.has("raw") ? nullptr : schemas::openRegistry(properties));
   try {
     return tail.run(arguments, properties);
   } catch (const KafkaException&) {
@@ -388,10 +450,12 @@ int runTail(const Arguments& arguments) {
 }  // namespace
 
 extern const Command kTailCommand = {
-    .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
-    .usage = "TOPIC [-N | -n N] [-f] [options]",
+    .summary = "Prints the last records of each topic. Joins no group and creates no topic.",
+    .usage = "TOPIC... [-N | -n N] [-f] [options]",
     .examples =
         "  klamm tail orders -20 -f\n"
+        "  klamm tail orders payments -f\n"
+        "  klamm tail orders -K:\n"
         "  klamm tail orders --since 2h --until 1h\n"
         "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
         "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"

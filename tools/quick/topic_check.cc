@@ -71,10 +71,10 @@ class RefusalProbe {
 
 }  // namespace
 
-std::vector<std::string> topicAndWords(const Arguments& arguments) {
-  std::vector<std::string> words = arguments.words();
-  if (const auto topic = arguments.text("topic")) words.insert(words.begin(), *topic);
-  return words;
+std::optional<std::string> keySeparator(const Arguments& arguments) {
+  const auto separator = arguments.text("key-separator");
+  if (separator == "") throw UsageError("--key-separator must not be empty");
+  return separator == "\\t" ? "\t" : separator;
 }
 
 TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {

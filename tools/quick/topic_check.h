@@ -11,8 +11,8 @@ inline constexpr Option kTopicOption = {.name = "topic",
                                         .value = "TOPIC",
                                         .help = "The topic, instead of the first argument.",
                                         .letter = 't'};
-/// Returns the positional arguments, after the value of --topic if there is one.
-[[nodiscard]] std::vector<std::string> topicAndWords(const Arguments& arguments);
+/// Returns the value of --key-separator, with a tab for `\t`. Throws UsageError if it is empty.
+[[nodiscard]] std::optional<std::string> keySeparator(const Arguments& arguments);
 
 struct TopicCheck {
   std::int32_t partitions = 0;  ///< 0 if the topic does not exist

@@ -3,9 +3,11 @@ import base64
 import contextlib
 import json
 import os
+import pathlib
 import random
 import re
 import subprocess
+import tempfile
 import time
 import uuid
 
@@ -188,6 +190,67 @@ class TailTest(RecordCommandTest):
         expected = "".join(f"1 k {len(value)} {value} a=b=c,a=NULL|" for value in ("[1,2]", "", "++", "-5"))
         found = self.kcat(topic, "-p", 1, "-f", "%K %k %S %s %h|")
         self.assertEqual(found.decode(), expected + "1 x 6 a\rb::c |0  -1  |")
+
+    def test_a_file_is_one_record_as_in_kcat(self):
+        ours, theirs = self.topic(), self.topic()
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        binary, lines, empty = folder / "binary", folder / "lines", folder / "empty"
+        binary.write_bytes(b"\0" + random.Random(3).randbytes(200_000))
+        lines.write_bytes(b"a:b\r\nc\n")
+        empty.touch()
+        self.assert_fails("cannot read .*missing", "send", ours, "--file", lines, "--file", folder / "missing")
+        self.assert_fails("Repeat --file", "send", ours, "--file", binary, lines)
+        for option in ("-K:", "--json"):
+            self.assert_fails("use < FILE", "send", ours, "--file", lines, option)
+        self.send("-t", ours, "-k", "k", "--file", binary, "--file", lines)
+        harness.kcat(self.broker.bootstrap, "-P", "-t", theirs, "-k", "k", binary, lines)
+        self.assertEqual(*(self.kcat(topic, "-f", "%k %S %s") for topic in (ours, theirs)))
+        self.send(ours, "--file", empty)
+        self.send(ours, lines)
+        self.assertEqual(self.kcat(ours, "-o", 2, "-f", "%S %s|").decode(), f"0 |{len(str(lines))} {lines}|")
+
+    def test_the_key_separator_splits_and_prints_as_in_kcat(self):
+        for option, separator in ((["-K:"], b":"), (["-K", ":"], b":"), ([r"-K\t"], b"\t"), (["-K="], b"=")):
+            with self.subTest(option):
+                topic = self.topic(1, [{"value": "no key"}, {"key": "no value", "value": None}])
+                self.send(topic, *option, data=b"k|a|b\n|c\n".replace(b"|", separator))
+                self.assertEqual(self.kcat(topic, "-o", 2, "-f", "%k,%s,"), b"k,a%sb,,c," % separator)
+                self.assertEqual(self.tail(topic, *option), self.kcat(topic, *option))
+        self.assertEqual(self.tail(topic, "-n1", "-K%s\\"), b"%s\\c\n")
+        self.assert_fails("only one of", "tail", topic, "-K:", "--json")
+
+    def test_each_option_applies_to_each_of_several_topics(self):
+        a, b = (self.topic(count, [{"partition": 0, "value": value} for value in "123"]) for count in (2, 1))
+        for options, values in (([], "123"), (["-2"], "23"), (["-o", 1, "-n", 1], "2"), (["--grep", "1"], "1")):
+            found = self.jq("[.topic, .value]", self.tail("-t", a, "-t", b, a, "--json", *options))
+            self.assertEqual(found, [[topic, value] for topic in (a, b) for value in values], options)
+        self.assertRegex(
+            self.on_terminal(b, a, "-1", NO_COLOR="1"), rf"\A\S+Z  {b}  0:2  -  3\n\S+Z  {a}  0:2  -  3\n\Z"
+        )
+        self.assertEqual(self.assert_fails(f"'{b}s' does not exist", "tail", a, b + "s"), b"")
+        self.assert_fails(f"'{b}' has no partition 1", "tail", a, b, "-p", 1)
+        self.assert_fails("for kcat's -f, use --format", "tail", "-t", a, "-f", "%s")
+        self.writer(b).run("begin", f"send {b} open")
+        self.assertIn(f"{b}: An open transaction".encode(), run(*self.command("tail", a, b)).stderr)
+
+    def test_following_several_topics(self):
+        a, b = (self.topic(1, [{"value": "old"}] * count) for count in (5, 1))
+        last = self.start_tail(a, b, "-f", "-1", "--format", r"%t %o\n", stdout=subprocess.PIPE)
+        first = self.start_tail(a, b, "-f", "--from-beginning", "-2", "--format", r"%t %o\n", stdout=subprocess.PIPE)
+
+        def read(process, count):
+            return [process.stdout.readline().decode() for _ in range(count)]
+
+        self.assertEqual(read(last, 2), [f"{a} 4\n", f"{b} 0\n"])
+        self.assertCountEqual(read(first, 3), [f"{a} 0\n", f"{a} 1\n", f"{b} 0\n"])
+        for topic, offset in ((a, 5), (b, 1)):
+            self.send(topic, "new")
+            self.assertEqual(read(last, 1), [f"{topic} {offset}\n"])
+        self.assertEqual((read(first, 2), first.wait(60)), ([f"{b} 1\n", ""], 0))
+
+    def test_produce_and_consume_name_the_right_commands(self):
+        self.assert_fails("klamm send.*klamm console-producer", "produce")
+        self.assert_fails("klamm tail.*klamm console-consumer", "consume")
 
     def test_send_stops_at_a_bad_line_and_names_it(self):
         topic, good = self.topic(), b'{"value":"good"}\n'

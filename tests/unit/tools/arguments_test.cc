@@ -14,6 +14,7 @@ constexpr Option kOptions[] = {
     {"state", Takes::OptionalValue, "STATE", "States."},
     {"bootstrap-server", Takes::Value, "HOST:PORT", "Where."},
     {"partitions", Takes::Value, "N", "How many.", 'n'},
+    {"separator", Takes::Value, "TEXT", "Where to split.", 'K'},
 };
 constexpr RetiredOption kRetired[] = {{"zookeeper", "--zookeeper was removed: use --bootstrap-server"}};
 constexpr Command kCommand = {.summary = "A test.",
@@ -35,6 +36,13 @@ TEST(Arguments, AValueFollowsASpaceOrAnEqualsSign) {
   EXPECT_EQ(parse({"--topic", ""}).text("topic"), "");
   EXPECT_EQ(parse({"-topic", "a"}).text("topic"), "a");
   EXPECT_EQ(parse({"-n20"}).text("partitions"), "20");
+}
+
+TEST(Arguments, OnlyACapitalLetterTakesAttachedText) {
+  for (const std::string value : {":", "=", " ", "-", "x", "a=b"})
+    EXPECT_EQ(parse({"-K" + value, "stray"}).text("separator"), value);
+  EXPECT_EQ(parse({"-K=:"}).text("separator"), ":");
+  EXPECT_EQ(parseError({"-name"}), "name is not a recognized option");
 }
 
 TEST(Arguments, ValuesArriveUnchanged) {
