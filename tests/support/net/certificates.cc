@@ -122,7 +122,8 @@ Identity make(const CertificateRequest& request, X509* issuer, EVP_PKEY* issuerK
          authority ? "critical,keyCertSign,cRLSign" : "critical,digitalSignature");
   if (!authority) extend(certificate.get(), signer, NID_ext_key_usage, request.client ? "clientAuth" : "serverAuth");
   if (!request.hosts.empty()) extend(certificate.get(), signer, NID_subject_alt_name, alternativeNames(request.hosts));
-  need(X509_sign(certificate.get(), issuerKey == nullptr ? key.get() : issuerKey, EVP_sha256()) > 0, "signing");
+  const EVP_MD* digest = EVP_get_digestbyname(request.digest.c_str());
+  need(X509_sign(certificate.get(), issuerKey == nullptr ? key.get() : issuerKey, digest) > 0, "signing");
   return {pem(certificate.get()), pem(key.get())};
 }
 

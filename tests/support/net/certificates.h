@@ -24,6 +24,7 @@ struct CertificateRequest {
   bool client = false;               ///< true for a client certificate, false for a server certificate
   std::string outerCommonName = {};  ///< a less specific common name, which precedes `commonName`
   bool hasBasicConstraints = true;
+  std::string digest = "SHA256";  ///< of the issuer's signature
 };
 
 /// A certificate authority. Threading: one thread at a time.

@@ -104,6 +104,30 @@ TEST(TlsEngine, ReportsWhyServerCertificateIsRejected) {
       << "a client certificate should not be valid for a server";
 }
 
+TEST(TlsEngine, NamesSha1AndTheRemedyWhereverItRefusesSuchACertificate) {
+  const auto old = certificates().authority.issue({.commonName = "old", .hosts = {"localhost"}, .digest = "SHA1"});
+  const std::string advice = "(CN=old,O=Klamm) is signed with SHA-1, which is too weak: reissue it with SHA-256";
+  const test::Identity inChain{certificates().server.certificate + old.certificate, certificates().server.key};
+  for (const test::Identity& own : {old, inChain}) {
+    const auto made = TlsContext::make(serverSettings(own), TlsRole::Server, ErrorCode::InvalidConfig);
+    ASSERT_FALSE(made);
+    EXPECT_TRUE(has(made.error(), advice));
+  }
+
+  // Apache Kafka presents such a certificate.
+  const auto lenient = contextOf(serverSettings(certificates().server), TlsRole::Server);
+  SSL_CTX_set_security_level(lenient->get(), 0);
+  const BioOwner key = memoryBio(old.key);
+  ASSERT_EQ(SSL_CTX_use_cert_and_key(lenient->get(), nextCertificate(memoryBio(old.certificate).get()).get(),
+                                     KeyOwner(PEM_read_bio_PrivateKey(key.get(), nullptr, nullptr, nullptr)).get(),
+                                     nullptr, /*override=*/1),
+            1);
+  TlsPair pair(clientSettings(), serverSettings(certificates().server));
+  pair.server = *TlsEngine::make(lenient, "", "TLS handshake");
+  pair.exchange();
+  EXPECT_TRUE(has(pair.clientError, "the certificate of the broker " + advice));
+}
+
 TEST(TlsEngine, VerifiesHostNamesAndIpAddresses) {
   const auto accepted = [](const std::string& host) {
     TlsPair pair(clientSettings(), serverSettings(certificates().server), host);

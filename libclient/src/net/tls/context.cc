@@ -158,6 +158,13 @@ class ContextBuilder {
     return {};
   }
 
+  /// Explains why OpenSSL has just rejected a certificate of our key store.
+  [[nodiscard]] Status refuseOwn(X509* certificate) const {
+    const bool isWeak = ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_CA_MD_TOO_WEAK;
+    return refuse("{}: the certificate ({}) {}", settings_.keyFrom, shownSubject(X509_get_subject_name(certificate)),
+                  isWeak ? weakSignature(certificate) : "cannot be used: " + opensslMessage());
+  }
+
   [[nodiscard]] Status setOwnCertificate() {
     const BioOwner keyBio = memoryBio(*settings_.privateKey);
     std::string password = settings_.keyPassword;
@@ -175,16 +182,14 @@ class ContextBuilder {
     if (!leaf)
       return refuse("{}: found no readable certificate (-----BEGIN CERTIFICATE-----): {}", settings_.keyFrom,
                     opensslMessage());
-    if (SSL_CTX_use_certificate(context_, leaf.get()) != 1)
-      return refuse("{}: the certificate cannot be used: {}", settings_.keyFrom, opensslMessage());
+    if (SSL_CTX_use_certificate(context_, leaf.get()) != 1) return refuseOwn(leaf.get());
     if (SSL_CTX_use_PrivateKey(context_, key.get()) != 1 || SSL_CTX_check_private_key(context_) != 1) {
       return refuse("{}: the private key does not match the first certificate: {}", settings_.keyFrom,
                     opensslMessage());
     }
     int count = 1;
     while (CertificateOwner next = nextCertificate(chain.get())) {
-      if (SSL_CTX_add0_chain_cert(context_, next.get()) != 1)
-        return refuse("{}: {}", settings_.keyFrom, opensslMessage());
+      if (SSL_CTX_add0_chain_cert(context_, next.get()) != 1) return refuseOwn(next.get());
       (void)next.release();
       ++count;
     }

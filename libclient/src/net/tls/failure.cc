@@ -123,6 +123,8 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
       return fmt::format("{} was issued by {}, which is not in the trust store: add the issuer's certificate to {}",
                          subject, certificate == nullptr ? "somebody" : shownSubject(X509_get_issuer_name(certificate)),
                          kTrust);
+    case X509_V_ERR_CA_MD_TOO_WEAK:
+      return fmt::format("{} {}", subject, weakSignature(certificate));
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
       return fmt::format(
@@ -232,6 +234,14 @@ FailureText describeFailure(const FailedSession& session) {
     return withPrefix(alerted(session, alert), alert == SSL_AD_INTERNAL_ERROR || alert == SSL_AD_USER_CANCELLED);
   }
   return withPrefix(localReason(session, reason, error));
+}
+
+std::string weakSignature(X509* certificate) {
+  int digest = NID_undef;
+  if (certificate != nullptr) X509_get_signature_info(certificate, &digest, nullptr, nullptr, nullptr);
+  const char* name = digest == NID_undef ? "an algorithm" : OBJ_nid2sn(digest);
+  return fmt::format("is signed with {}, which is too weak: reissue it with SHA-256 (openssl x509 -req -sha256)",
+                     digest == NID_sha1 ? "SHA-1" : name);
 }
 
 std::string notTls(const std::string& peer, TlsRole role) {

@@ -6,6 +6,10 @@
 
 #include "net/tls/context.h"
 
+extern "C" {
+typedef struct x509_st X509;
+}
+
 namespace klamm::net {
 
 /// The input to describeFailure(). Use it right after the failed call, while OpenSSL's error queue is intact.
@@ -26,6 +30,8 @@ struct FailureText {
 void verifyPeers(SSL_CTX* context, int mode);
 /// "localhost:9093: the certificate of the broker (CN=broker) expired on Jan  1 00:00:00 2025 GMT: it must be renewed".
 [[nodiscard]] FailureText describeFailure(const FailedSession& session);
+/// Explains why OpenSSL rejects the signature of `certificate`: "is signed with SHA-1, which is too weak: ...".
+[[nodiscard]] std::string weakSignature(X509* certificate);
 /// Returns the message for a stream that does not start with a TLS record.
 [[nodiscard]] std::string notTls(const std::string& peer, TlsRole role);
 /// Returns the message for a stream that ended during or right after the handshake.
