@@ -174,31 +174,66 @@ g++ -std=c++20 -pthread downstream/client.cc -Isdk/include "-L$sysroot/../lib" -
 unset_rpath client; only_old ./client; old ./client "$plain" >client.log
 """
 
-# Runs inside the image. Node 1 starts with a peer whose name does not resolve, as happens with compose.
+# Starts each script that runs inside the image.
 IN_IMAGE = r"""
+await() { for _ in $(seq 600); do nc -z localhost "$1" && return; sleep 0.2; done; false; }
+start() { /etc/kafka/docker/run &>broker.log & await 9092; }
+stop() { kill $!; wait $!; }
+tool() { "/opt/kafka/bin/kafka-$1.sh" "${@:2}" --bootstrap-server localhost:9092 2>>tools.log; }
+"""
+
+# A compose service for apache/kafka. Its volume at /var/lib/kafka/data belongs to root, as Docker creates a missing
+# folder of the host. In the cluster, node 1 starts with a peer whose name does not resolve, as happens with compose.
+AS_APACHE = r"""
 test "$(id -un)" = appuser
 grep -q openssl /opt/kafka/klamm.cdx.json
-await() { for _ in $(seq 600); do nc -z localhost "$1" && return; sleep 0.2; done; false; }
-tool() { "/opt/kafka/bin/kafka-$1.sh" "${@:2}" --bootstrap-server localhost:9092 2>>tools.log; }
-KAFKA_PORT=tcp://10.0.0.1:9092 /etc/kafka/docker/run &>default.log &
-await 9092; echo tea | tool console-producer --topic orders
-kill $!; wait $!; ls /tmp/kraft-combined-logs/orders-0 >/dev/null
-/etc/kafka/docker/run &>default.log &
-await 9092; [[ $(tool broker-api-versions) == "localhost:9092 (id: 1"* ]]
+KAFKA_PORT=tcp://10.0.0.1:9092 start; echo tea | tool console-producer --topic orders
+stop; ls /tmp/kraft-combined-logs/orders-0 >/dev/null
+grep -q 'cannot write to /var/lib/kafka/data' broker.log
+start; [[ $(tool broker-api-versions) == "localhost:9092 (id: 1"* ]]
 test "$(tool console-consumer --topic orders --from-beginning --max-messages 1)" = tea
-kill $!; wait $!
+stop
 
 echo default.replication.factor=2 >/mnt/shared/config/server.properties
 export KAFKA_PROCESS_ROLES=broker,controller KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER
 export KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:19091,2@localhost:19092,3@absent.invalid:19093
 for node in 1 2; do
   KAFKA_NODE_ID=$node KAFKA_LISTENERS=PLAINTEXT://:909$node,CONTROLLER://:1909$node \
-    KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:909$node KAFKA_LOG_DIRS=/var/lib/kafka/data/$node \
+    KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:909$node KAFKA_LOG_DIRS=/tmp/data/$node \
     /etc/kafka/docker/run &>node$node.log &
 done
 await 9091; await 9092; echo tea | tool console-producer --topic orders
 [[ $(tool topics --describe) == *"ReplicationFactor: 2"* ]]
 """
+
+# The variables of a compose service for one node. Files for both images have these, and no KAFKA_LOG_DIRS.
+SERVICE = r"""
+export CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=broker,controller
+export KAFKA_LISTENERS=PLAINTEXT://localhost:29092,CONTROLLER://localhost:29093,HOST://0.0.0.0:9092
+export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:29092,HOST://localhost:9092
+export KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT
+export KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:29093
+export KAFKA_INTER_BROKER_LISTENER_NAME=PLAINTEXT KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1
+"""
+
+# Continues SERVICE with the paths of confluentinc/cp-kafka. The guide offers the loop instead of cub kafka-ready.
+AS_CONFLUENT = r"""
+export KAFKA_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR=1 KAFKA_JMX_PORT=9101 KAFKA_JMX_HOSTNAME=localhost
+/etc/confluent/docker/run &>broker.log &
+timeout 120 bash -c 'until kafka-topics --bootstrap-server localhost:29092 --list; do sleep 1; done' &>ready.log
+/bin/kafka-broker-api-versions --bootstrap-server localhost:9092 >/dev/null
+tool() { "/usr/bin/kafka-$1" "${@:2}" --bootstrap-server localhost:29092 2>>tools.log; }
+"""
+
+# Continues SERVICE for a file that mounts the default folder of apache/kafka. Here /var/lib/kafka/data has the owner
+# that the image gave it, as a new named volume does.
+AS_APACHE_IN_TMP = r"""
+test -w /var/lib/kafka/data
+start
+"""
+
+WRITE = "echo tea | tool console-producer --topic orders; stop"
+READ = 'test "$(tool console-consumer --topic orders --from-beginning --max-messages 1 --timeout-ms 30000)" = tea'
 
 CONDA = ROOT / "build" / "env" / "dist"
 BUNDLED = """asio cli11 cpp-expected fmt htm libboost-headers libdeflate libstdc++ lz4-c nlohmann_json openssl preact
@@ -319,6 +354,12 @@ def bare(folder, work):
     image(folder, work)
 
 
+def new_volume(folder, owner):
+    folder.mkdir(mode=0o755)
+    os.chown(folder, owner, 0)
+    return folder
+
+
 def image(folder, work):
     """Needs neither a registry nor a container engine: the base is the bare Debian, and buildah uses chroot."""
     buildah = ["buildah", "--storage-driver", "vfs", "--root", work / "storage", "--runroot", work / "run"]
@@ -333,10 +374,20 @@ def image(folder, work):
         ["add", "-q", "base", work / "base.tar", "/"],
         ["commit", "-q", "--rm", "base", "base"],
         ["build", "-q", "--build-arg", "BASE=localhost/base", "-f", recipe / "Containerfile", "-t", "klamm", "."],
-        ["from", "--name", "klamm", "localhost/klamm"],
     ):
         run(*buildah, *command, **options)
-    run(*sandbox(), *buildah, "run", "klamm", "bash", "-c", "cd /tmp" + PRELUDE + IN_IMAGE, timeout=600, **options)
+
+    def in_new_container(script, volume, path):
+        run(*buildah, "from", "--name", "klamm", "localhost/klamm", **options)
+        words = ["run", "--volume", f"{volume}:{path}", "klamm", "bash", "-c", "cd /tmp" + PRELUDE + IN_IMAGE + script]
+        run(*sandbox(), *buildah, *words, timeout=600, **options)
+        run(*buildah, "rm", "klamm", **options)
+
+    in_new_container(AS_APACHE, new_volume(work / "of root", owner=0), "/var/lib/kafka/data")
+    for service, path in ((AS_CONFLUENT, "/var/lib/kafka/data"), (AS_APACHE_IN_TMP, "/tmp/kafka-logs")):
+        volume = new_volume(work / pathlib.Path(path).name, owner=1000)
+        for script in (WRITE, READ):
+            in_new_container(SERVICE + service + script, volume, path)
     print("built and ran the container image")
 
 
