@@ -79,7 +79,7 @@ klamm_precompile(klamm_broker_metrics)
 klamm_optimize_less(klamm_broker_metrics)
 target_link_libraries(klamm_broker_metrics PUBLIC klamm_broker PRIVATE klamm_metrics)
 
-add_executable(klamm-broker ${src}/program/main.cc ${src}/program/environment.cc)
+add_executable(klamm-broker ${src}/program/main.cc ${src}/program/environment.cc ${src}/program/quorum_check.cc)
 klamm_compile_settings(klamm-broker)
 klamm_optimize_less(klamm-broker)
 target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics klamm_dep::cli11)

@@ -35,6 +35,7 @@
 #include "net/wakeup.h"
 #include "program/environment.h"
 #include "program/metrics_endpoint.h"
+#include "program/quorum_check.h"
 
 namespace {
 
@@ -164,6 +165,7 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     entries.emplace_back("metadata.log.dir", "");
   }
   KLAMM_TRY_ASSIGN(auto checked, config::makeChecked(entries, warnings));
+  KLAMM_TRY(klamm::broker::refuseForeignQuorum(checked, /*usesVariables=*/arguments.variables != nullptr));
   for (const std::string& warning : warnings) log.warn("{}", warning);
   return checked;
 }

@@ -161,6 +161,26 @@ class EnvironmentTest(SystemTest):
             self.assertEqual(done.returncode, 1)
             self.assertIn(message, done.stderr.decode())
 
+    def test_settings_for_zookeeper_or_bitnami_do_not_start_a_cluster_of_their_own(self):
+        cluster = self.enterContext(ComposedCluster())
+        lone = {"KAFKA_LOG_DIRS": str(cluster.home / "lone"), "KAFKA_LISTENERS": "PLAINTEXT://127.0.0.1:0"}
+        zookeeper = {"KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181"}
+        bitnami = {"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093"}
+        file = cluster.home / "zookeeper.properties"
+        file.write_text("broker.id=2\nzookeeper.connect=zookeeper:2181\nlisteners=PLAINTEXT://127.0.0.1:0\n")
+        remedy = "remove KAFKA_ZOOKEEPER_CONNECT.*several.*KAFKA_CONTROLLER_QUORUM_VOTERS"
+        for word, variables, message in [
+            ("--from-env", zookeeper, remedy),
+            ("--from-env", zookeeper | {"KAFKA_PROCESS_ROLES": "broker,controller"}, remedy),
+            ("--from-env", bitnami, "Bitnami.*KAFKA_CFG_.* KAFKA_"),
+            (file, {}, "remove zookeeper.connect.*several.*controller.quorum.voters"),
+        ]:
+            done = run(BIN / "klamm", "broker", word, env=lone | variables, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr.decode(), message)
+        cluster.set(**zookeeper, **bitnami)
+        cluster.start()  # Apache Kafka also ignores both if the node has a quorum
+
     def test_without_the_option_variables_are_not_read(self):
         stray = {"KAFKA_NODE_ID": "one", "KAFKA_PORT": "tcp://10.0.0.1:9092", "CLUSTER_ID": "stray"}
         broker = self.enterContext(KlammBroker(env=os.environ | stray)).start()
