@@ -25,7 +25,7 @@ debian_packages() {
     chromium) echo "chromium=chromium $pip" ;;
     go | franz | franzsr | kotel) echo "$go" ;;
     confluentgo) echo "$go gcc=gcc" ;;
-    kafkajs | platformatic | oidc) echo node=nodejs npm=npm ;;
+    kafkajs | vitest | platformatic | oidc) echo node=nodejs npm=npm ;;
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     proxies) echo microsocks=microsocks tinyproxy=tinyproxy-bin ;;
@@ -44,7 +44,7 @@ debian_packages() {
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf librdkafka)
-downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx conan vcpkg '  # these also fetch programs into build/peers
+downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs vitest platformatic oidc chromium linters headers oteljava otelpython kotel sphinx conan vcpkg '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 

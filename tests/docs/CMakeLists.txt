@@ -23,6 +23,7 @@ set(options_guide_examples example_programs NEEDS curl FEATURES SQLITE)
 set(options_guide_schemas evolving-schema FEATURES CURL)
 set(options_guide_tracing NEEDS otelpython FEATURES OPENTELEMETRY)
 set(options_guide_transactions exactly-once)
+set(options_guide_fixtures NEEDS kafka junit franz vitest)
 set(options_guide_explore-recipes NEEDS kafka junit franz kafkajs)
 
 set(programs "")
@@ -65,6 +66,7 @@ endforeach()
 klamm_use_application_asio(docs_guide_event-loops)
 
 klamm_test(docs.pages TIER full COMMAND ${python} ${pages}/test_pages.py)
+klamm_test(docs.fixtures.broken TIER full TARGETS programs ${options_guide_fixtures} TIMEOUT 600 COMMAND ${python} ${pages}/test_fixtures.py)
 
 # The configuration tables must match the code.
 add_executable(klamm-config-tables config_tables.cc)

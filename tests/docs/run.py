@@ -153,7 +153,10 @@ class Page:
         self.run_properties(block)
 
     def run_js(self, block):
-        self.environment["NODE_PATH"] = str(peers.kafkajs())
+        if "from 'vitest'" in block.code:
+            (self.folder / "node_modules").symlink_to(peers.vitest())  # import ignores NODE_PATH
+        elif "require('kafkajs')" in block.code:
+            self.environment["NODE_PATH"] = str(peers.kafkajs())
         self.run_properties(block)
 
     def run_go(self, block):
@@ -189,6 +192,7 @@ class Page:
             DOCS_REGISTRY=f"http://localhost:{self.ports['8081']}",
             PYTHONPATH=str(BIN.parent / "python"),
             HOME=str(self.folder),
+            NO_COLOR="1",  # vitest colours its output even in a pipe
         )
         return {"cwd": self.folder, "env": environment, "stdin": subprocess.DEVNULL}
 

@@ -42,6 +42,7 @@ PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.15.0"
 OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
+VITEST = "vitest@3.2.7 vite@6.4.6"  # likewise
 # Versions of the formatters differ in their output, so Debian's would not do on both releases.
 CLANG_FORMAT = "clang-format==23.1.5"
 BLACK = "black==23.1.0"
@@ -126,18 +127,23 @@ def sphinx():
     return install("sphinx", " ".join(pins)) / "python3"
 
 
-def npm_install(name, package):
-    """Installs a package from npm into its own folder, and returns the folder for NODE_PATH."""
+def npm_install(name, packages):
+    """Installs packages from npm into their own folder, and returns the folder for NODE_PATH."""
 
     def fetch(folder):
         quiet = ["--loglevel=error", "--no-audit", "--no-fund"]
-        run("npm", "install", *quiet, "--ignore-scripts", "--prefix", folder, package)
+        run("npm", "install", *quiet, "--ignore-scripts", "--prefix", folder, *packages.split())
 
-    return fetch_once(name, package, fetch) / "node_modules"
+    return fetch_once(name, packages, fetch) / "node_modules"
 
 
 def kafkajs():
     return npm_install("kafkajs", KAFKAJS)
+
+
+def vitest():
+    """Returns a node_modules that has vitest and kafkajs."""
+    return npm_install("vitest", f"{VITEST} {KAFKAJS}")
 
 
 def platformatic():
@@ -200,12 +206,12 @@ def maven_libraries(name):
 
 
 def junit():
-    """Returns a pom.xml with JUnit and Kafka's client. Maven has fetched all that it needs to build that project."""
+    """Returns a pom.xml with JUnit and Kafka's client. Maven has fetched all that it needs to test that project."""
     text = (SOURCES / "junit" / "pom.xml").read_text().replace("KAFKA_VERSION", kafka_version())
 
     def fetch(folder):
         (folder / "pom.xml").write_text(text)
-        run("mvn", "-B", "-q", "test-compile", "dependency:copy-dependencies", cwd=folder)
+        run("mvn", "-B", "-q", "test", "dependency:copy-dependencies", cwd=folder)
 
     return fetch_once("junit", f"JUnit ({zlib.crc32(text.encode()):08x})", fetch) / "pom.xml"
 
@@ -431,6 +437,7 @@ FETCHERS = {
     "spring": spring,
     "junit": junit,
     "kafkajs": kafkajs,
+    "vitest": vitest,
     "platformatic": platformatic,
     "oidc": oidc,
     "chromium": playwright,
