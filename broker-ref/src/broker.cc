@@ -9,6 +9,7 @@
 #include "base/platform/system.h"
 #include "base/process.h"
 #include "config/authorizer_config.h"
+#include "config/consumer_groups.h"
 #include "config/node_config.h"
 #include "faults/decorators.h"
 #include "handlers/handler.h"
@@ -237,6 +238,7 @@ Status Broker::open() {
   KLAMM_TRY_ASSIGN(const std::int32_t id, config::nodeIdOf(options_.config));
   options_.config.set("node.id", std::to_string(id));
   options_.config.set("broker.id", std::to_string(id));
+  if (!options_.hasShortcuts) KLAMM_TRY(config::useKafkaGroupDefaults(options_.config));
   components_ = std::make_unique<Components>(options_);
   Components& components = *components_;
   if (config::isBroker(options_.config)) {
@@ -299,10 +301,17 @@ Status Broker::run(const std::string& voters) {
                    .certificates = &components.certificates,
                    .clusterId = options_.clusterId,
                    .isTemporary = !options_.durable,
+                   .hasShortcuts = options_.hasShortcuts,
                    .aclsLoaded = [this] { acceptOnControllerListeners(); },
                    .caughtUp = [this] { acceptOn(*components_->server); },
                    .live = [this] { setLive(); },
                    .ages = {options_.faults.faultTable ? &options_.faults.faultTable->advances : nullptr}}));
+  return startLoop();
+}
+
+/// Connects the node to the servers, and starts the loop's thread.
+Status Broker::startLoop() {
+  Components& components = *components_;
   components.context = &components.node->context();
   components.controllerContext = &components.node->controllerContext();
   KLAMM_TRY(components.startControllerServer());

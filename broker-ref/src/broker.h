@@ -32,6 +32,8 @@ struct BrokerOptions {
   bool logRequests = false;
   /// False for a directory that is removed at exit. Nothing is synced then, and the producer ids start at random.
   bool durable = true;
+  /// False makes clients wait and retry wherever they would on Kafka. docs/guide/testing.md lists the shortcuts.
+  bool hasShortcuts = true;
   /// Used to format empty data directories. Without it, only a standalone node formats its directories.
   std::string clusterId = {};
   /// Called once, on the broker's thread, when the node fails; see Node::Options::failed. The broker
@@ -89,6 +91,7 @@ class Broker {
   struct Components;
   explicit Broker(BrokerOptions options);
   [[nodiscard]] Status open();
+  [[nodiscard]] Status startLoop();
   void acceptOn(server::Server& server);
   void acceptOnControllerListeners();
   void setLive();

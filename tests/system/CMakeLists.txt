@@ -108,6 +108,7 @@ klamm_system_test(system.broker.quorum TIER full TARGETS programs NEEDS kafka)
 klamm_system_test(system.broker.quorum_kafka STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
 klamm_system_test(system.broker.replication TIER full TARGETS programs NEEDS kafka)
 klamm_system_test(system.broker.retention TIER full TARGETS programs)
+klamm_system_test(system.broker.shortcuts STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
 klamm_system_test(system.broker.time TIER full TARGETS programs NEEDS kafka streams confluent)
 klamm_test(system.broker.passing_time LONG "the scenarios of advance and expire-members on Apache Kafka, with real waiting"
            TARGETS programs NEEDS kafka streams confluent COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/broker/passing_time.py)

@@ -53,4 +53,18 @@ Status checkConsumerGroups(const BrokerConfig& config) {
   return invalidValue(config.text(kProtocols), kProtocols, "it must contain classic");
 }
 
+Status useKafkaGroupDefaults(BrokerConfig& config) {
+  const auto setDefault = [&config](BrokerKey key, const char* value) {
+    if (!config.isSet(key)) config.set(key, value);
+  };
+  setDefault("group.initial.rebalance.delay.ms", "3000");
+  for (const RangedKey& interval : {kConsumerHeartbeatInterval, kShareHeartbeatInterval}) {
+    setDefault(interval.value, "5000");
+    setDefault(interval.min, "5000");
+  }
+  for (const RangedKey& interval : {kConsumerAssignmentInterval, kShareAssignmentInterval})
+    setDefault(interval.value, "1000");
+  return checkConsumerGroups(config);
+}
+
 }  // namespace klamm::broker::config

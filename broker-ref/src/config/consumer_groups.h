@@ -48,5 +48,7 @@ inline constexpr RangedKey kShareMaxLocks{"group.share.partition.max.record.lock
 [[nodiscard]] Result<std::vector<std::string>> consumerAssignorsOf(const BrokerConfig& config);
 /// Checks that the settings agree with each other.
 [[nodiscard]] Status checkConsumerGroups(const BrokerConfig& config);
+/// Sets Kafka's default for each unset key whose default is shorter here. Fails as checkConsumerGroups() does.
+[[nodiscard]] Status useKafkaGroupDefaults(BrokerConfig& config);
 
 }  // namespace klamm::broker::config

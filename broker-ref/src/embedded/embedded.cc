@@ -335,6 +335,7 @@ Status Embedded::State::bind(Node& node) {
        .log = log,
        .logRequests = options.logRequests,
        .durable = isKept,
+       .hasShortcuts = options.shortcuts,
        .clusterId = clusterId,
        .faults = {.faultTable = &*faultTable, .slot = static_cast<Slot>(node.id), .journal = journal.get()}});
   if (!bound) return fail(bound.error());

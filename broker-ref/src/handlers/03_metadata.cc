@@ -4,6 +4,7 @@
 // * Creates a missing topic if both client and broker allow it, and waits for it for up to a second. Then it returns
 //   UNKNOWN_TOPIC_OR_PARTITION and lets the client retry, as Kafka does at once
 // * Waits for up to 300 ms if a leader in the response seems to have just died; see FailoverWait
+// * Without shortcuts, it waits for neither
 // * A topic that is named twice is listed once
 // * controllerId is this broker. Kafka also returns an arbitrary live broker
 // Version notes:

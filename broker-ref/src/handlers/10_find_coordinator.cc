@@ -2,6 +2,7 @@
 // * Returns a group's coordinator: the leader of its partition of __consumer_offsets. Creates that topic if needed and
 //   waits for it for up to a second. Then it returns COORDINATOR_NOT_AVAILABLE, as Kafka does at once
 // * Does the same for a transactional id, using __transaction_state
+// * Without shortcuts, it does not wait
 // Version notes:
 // * v1: key type, error message
 // * v4: several keys, each with its own outcome (KIP-699)

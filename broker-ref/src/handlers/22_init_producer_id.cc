@@ -1,7 +1,8 @@
 // InitProducerId: v0-5
 // * Gives an idempotent producer an unused id with epoch 0. It needs Write on some topic, or IdempotentWrite (KIP-679)
 // * With a transactional id, fences the earlier producers and aborts their open transaction
-// * Waits up to a second for a block of ids. Then it returns COORDINATOR_LOAD_IN_PROGRESS, as Kafka does at once
+// * Waits up to a second for a block of ids. Then it returns COORDINATOR_LOAD_IN_PROGRESS, as Kafka does at once.
+//   Without shortcuts, it does not wait
 // Version notes:
 // * v3: the producer's previous id and epoch (KIP-360); one without the other is INVALID_REQUEST
 // * v4: PRODUCER_FENCED
@@ -46,13 +47,16 @@ struct InitProducerId {
       return;
     }
     if (!call->request.transactionalId) {
-      takeId(call);
+      if (context.broker.hasShortcuts)
+        takeId(call);
+      else
+        takeIdOrFail(*call);
       return;
     }
     // Try the coordinator first. A known transactional id already has a producer id, so it does not have to wait for a
     // block of ids from the controller.
     callCoordinator(*call, [call](const coordinator::TransactionResponse& result) {
-      if (result.error == ErrorCode::CoordinatorLoadInProgress) {
+      if (result.error == ErrorCode::CoordinatorLoadInProgress && call->context.broker.hasShortcuts) {
         takeId(call);
         return;
       }
@@ -65,6 +69,14 @@ struct InitProducerId {
     call.context.broker.transactions.initProducer(
         {*request.transactionalId, {request.producerId, request.producerEpoch}}, request.transactionTimeoutMs,
         std::move(done));
+  }
+
+  static void takeIdOrFail(Call& call) {
+    BrokerContext& broker = call.context.broker;
+    if (const auto id = broker.replicas.producerIds().tryTake([&broker] { broker.requestProducerIds(); }))
+      call.respond({.producer = {*id, 0}});
+    else
+      call.respond({ErrorCode::CoordinatorLoadInProgress});
   }
 
   static void takeId(const std::shared_ptr<Call>& call) {

@@ -65,8 +65,8 @@ class TopicCreator {
   virtual ~TopicCreator() = default;
   /// Starts creating the topics and returns immediately. Skips topics that exist or are being created. Internal topics
   /// (__consumer_offsets) get Kafka's settings. Calls `done`, if set, once each topic is in the image, has failed,
-  /// or has been in progress for kMaxConvenienceWait. The creation then goes on. With `client`, the controller applies
-  /// that client's permissions and quota.
+  /// or has been in progress for kMaxConvenienceWait. The creation then goes on. Without shortcuts, calls `done` before
+  /// it returns. With `client`, the controller applies that client's permissions and quota.
   virtual void create(const std::vector<std::string>& topics, InlineFunction<void(), 64> done,
                       const server::RequestContext* client = nullptr) = 0;
   /// Returns why a topic with this name cannot be created, or None.
@@ -107,7 +107,9 @@ struct BrokerContext {
   const server::Authorizer* authorizer = nullptr;
   /// The epoch that the controller has granted to this process, or -1. The one in the image may be another process's.
   std::int64_t brokerEpoch = -1;
-  /// Null on controller listeners, and if no other node can join.
+  /// If false, no request waits for the controller only to save the client a retry.
+  bool hasShortcuts = true;
+  /// Null on controller listeners, without shortcuts, and if no other node can join.
   FailoverWait* failovers = nullptr;
   /// These two are never null.
   share::ShareServices* shares = nullptr;

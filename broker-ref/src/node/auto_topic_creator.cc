@@ -147,7 +147,8 @@ void AutoTopicCreator::create(const std::vector<std::string>& topics, InlineFunc
       creation->topics.push_back(name);
     }
     auto& waiters = creation->waiters;
-    if (creation->timeout.isSet() && (waiters.empty() || waiters.back() != waiter)) waiters.push_back(waiter);
+    const bool waits = context_->hasShortcuts && creation->timeout.isSet();
+    if (waits && (waiters.empty() || waiters.back() != waiter)) waiters.push_back(waiter);
   }
   for (const auto& creation : started) request(creation, client);
 }

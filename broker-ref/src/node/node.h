@@ -72,6 +72,7 @@ class Node {
     /// Used to format empty directories. If it is empty, only a standalone node formats them, with a new id.
     std::string clusterId = {};
     bool isTemporary = false;  ///< the directories are removed at exit
+    bool hasShortcuts = true;  ///< see BrokerOptions
     /// Called once if there is an authorizer, when it has the cluster's ACLs. That may be before start() returns.
     std::function<void()> aclsLoaded = {};
     /// Called once, on the loop, when a member of a cluster has read the metadata. It must accept clients from then on.

@@ -270,6 +270,7 @@ std::unique_ptr<BrokerContext> NodeComponents::makeContext(controller::Controlle
                        .compute = options.worker,
                        .raft = *raft,
                        .authorizer = authorizer.get(),
+                       .hasShortcuts = options.hasShortcuts,
                        .quotas = &quotas};
   return std::make_unique<BrokerContext>(std::move(common));
 }
@@ -348,6 +349,7 @@ void NodeComponents::wireCoordinators() {
                                                                                     .ages = options.ages});
   auto groupConfig = coordinator::GroupConfig::from(options.config);
   groupConfig.ages = options.ages;
+  groupConfig.hasShortcuts = options.hasShortcuts;
   groups = std::make_unique<coordinator::GroupCoordinator>(
       nodeId, groupConfig,
       std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kOffsetsTopic), *replicas),
@@ -431,6 +433,17 @@ void NodeComponents::wirePeers() {
                                                                       .disk = options.disk,
                                                                       .log = options.log},
                                               *proxy, context->image);
+  if (options.hasShortcuts) wireFastFailover();
+  controller->onLeaderChanged([this] {
+    channel->onLeaderChanged();
+    if (lifecycle) lifecycle->onLeaderChanged();
+    if (controllerLifecycle) controllerLifecycle->wake();
+    if (brokerWatch) brokerWatch->wake();
+  });
+}
+
+/// Without this, the metadata names a dead broker as a leader until its session expires, as in Kafka.
+void NodeComponents::wireFastFailover() {
   if (quorum.isController) {
     const Millis sessionTimeout(options.config.number("broker.session.timeout.ms"));
     brokerWatch = std::make_unique<BrokerWatch>(BrokerWatch::Options{.controller = *controller,
@@ -445,12 +458,6 @@ void NodeComponents::wirePeers() {
     if (brokerWatch) brokerWatch->wake();
     failovers->onConnectionLost(id);
   }));
-  controller->onLeaderChanged([this] {
-    channel->onLeaderChanged();
-    if (lifecycle) lifecycle->onLeaderChanged();
-    if (controllerLifecycle) controllerLifecycle->wake();
-    if (brokerWatch) brokerWatch->wake();
-  });
 }
 
 Status NodeComponents::closeLogs() {

@@ -114,6 +114,7 @@ struct NodeComponents {
   void makePeerClients();
   void wireShares();
   void wirePeers();
+  void wireFastFailover();
   void wireCleanup();
   [[nodiscard]] CleanerConfig cleanerConfig() const;
   void makeLifecycles();

@@ -66,6 +66,7 @@ struct Arguments {
   std::size_t faultSlot = 0;
   std::string logPrefix = {};
   bool isThrowaway = false;
+  bool hasShortcuts = true;
   const char* const* variables = nullptr;  ///< the environment, with --from-env
 };
 
@@ -259,6 +260,7 @@ void announceAsKafka(bool isBroker) {
   };
   BrokerOptions options{.config = std::move(config), .log = log, .logRequests = arguments.logRequests};
   options.durable = durable && !arguments.isThrowaway;
+  options.hasShortcuts = arguments.hasShortcuts;
   options.clusterId = arguments.clusterId;
   options.failed = onFailed;
   if (arguments.faultSlot != 0) {
@@ -308,6 +310,7 @@ int main(int argc, char** argv, char** variables) {
   app.add_option("--cluster-id", arguments.clusterId,
                  "format empty data directories for this cluster; all its nodes need the same id");
   app.add_flag("--from-env")->description("read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does");
+  app.add_flag("--no-shortcuts")->description("make clients wait and retry where they would on Apache Kafka");
   app.add_flag("--log-requests", arguments.logRequests, "log each request to stderr");
   auto* metrics =
       app.add_option("--metrics-port", arguments.metrics.port, "serve /metrics for Prometheus; 0 picks a free port")
@@ -332,6 +335,7 @@ int main(int argc, char** argv, char** variables) {
     arguments.variables = variables;
     if (arguments.clusterId.empty()) arguments.clusterId = klamm::broker::clusterIdOfEnvironment();
   }
+  arguments.hasShortcuts = app.count("--no-shortcuts") == 0;
   arguments.servesMetrics = metrics->count() != 0;
   allowDescriptors();
   klamm::broker::AsyncLog lines(writeToStderr, klamm::broker::AsyncLog::AtEnd::LeaveSink);

@@ -49,6 +49,10 @@ struct EmbeddedOptions {
   bool acls = false;
   /// Turns on TLS, with a generated certificate for localhost.
   bool tls = false;
+  /// The shortcuts save a test time, but hide errors and delays that a program meets on Apache Kafka. Without them, the
+  /// first request for a new topic or coordinator fails, a new group waits 3 s, and a killed leader is replaced only
+  /// after 9 s. The testing guide lists them all.
+  bool shortcuts = true;
 };
 
 /// The values of records. std::nullopt is a null value.

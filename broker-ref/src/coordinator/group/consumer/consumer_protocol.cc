@@ -18,6 +18,8 @@ constexpr Millis kRemovalRetryDelay{1'000};
 constexpr Millis kResolveTimeout{10'000};
 /// Kafka's interval for resolving a pattern although no topic was created.
 constexpr std::int64_t kPatternRefreshMillis = 600'000;
+/// Kafka's least time between two searches for a pattern. It applies only without shortcuts.
+constexpr std::int64_t kPatternPauseMillis = 10'000;
 /// Limits the subscriptions that one request decodes. By default, a batch cannot hold even a quarter of this.
 constexpr std::size_t kMaxSubscriptionBytes = std::size_t{4} * 1024 * 1024;
 
@@ -457,7 +459,8 @@ void ConsumerProtocol::onLoaded(ConsumerGroup& group, Moment now) {
 void ConsumerProtocol::onTopics(std::shared_ptr<const image::ClusterImage> image, std::size_t deleted) {
   if (image == nullptr) return;
   const bool hasNewTopics = image->topics().size() + deleted > image_->topics().size();
-  if (hasNewTopics || &image->acls() != &image_->acls()) patternsValidFrom_ = image->offset();
+  const bool hasNewAcls = &image->acls() != &image_->acls();
+  if (hasNewTopics || (hasNewAcls && config_.hasShortcuts)) patternsValidFrom_ = image->offset();
   image_ = std::move(image);
 }
 
@@ -465,9 +468,11 @@ void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::str
                                       const TopicPermission& mayDescribe, Moment now, GroupResult& result) {
   if (pattern.empty()) return;
   const ResolvedPattern* resolved = group.resolved(pattern);
-  if (resolved != nullptr && resolved->version >= patternsValidFrom_ &&
-      resolved->timestamp > now.wallMillis - kPatternRefreshMillis)
-    return;
+  if (resolved != nullptr) {
+    const bool isCurrent = resolved->version >= patternsValidFrom_;
+    if (isCurrent && resolved->timestamp > now.wallMillis - kPatternRefreshMillis) return;
+    if (!config_.hasShortcuts && resolved->timestamp > now.wallMillis - kPatternPauseMillis) return;
+  }
   const TimerKey running{Kind::Pattern, group.groupId(), pattern};
   if (timers_.isScheduled(running)) return;
   timers_.schedule(running, now.at + kResolveTimeout);
