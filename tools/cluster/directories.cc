@@ -61,15 +61,27 @@ std::string listenerLines(const ClusterLayout& layout, std::string_view protocol
       net::Endpoint{layout.advertised, static_cast<std::uint16_t>(port)}.toString());
 }
 
+/// Gives the internal topics one partition per node. Some disks take seconds to delete the default of 50.
+std::string smallInternalTopics(const ClusterLayout& layout) {
+  std::string lines;
+  for (const char* topic : {"offsets.topic", "transaction.state.log", "share.coordinator.state.topic"})
+    lines += fmt::format("{}.num.partitions={}\n", topic, layout.nodes);
+  return lines;
+}
+
 /// Reads a node's file, and rejects it if klamm-broker would.
-config::BrokerConfig readClusterFile(const ClusterNode& node) {
+config::BrokerConfig readClusterFile(const ClusterNode& node, std::vector<std::string>& warnings) {
   PropertyMap properties = readPropertiesFile(node.file);
   for (const auto& [key, value] : node.overrides) properties[key] = value;
-  std::vector<std::string> warnings;  // the node logs them
   auto checked = config::makeChecked(config::BrokerConfig::Entries(properties.begin(), properties.end()), warnings);
   if (!checked)
     throw ToolError(node.file + (node.overrides.empty() ? ": " : " with --override: ") + checked.error().context());
   return *std::move(checked);
+}
+
+config::BrokerConfig readClusterFile(const ClusterNode& node) {
+  std::vector<std::string> warnings;  // the node logs them
+  return readClusterFile(node, warnings);
 }
 
 /// Returns the directory of the node's metadata log, or nullopt if the node will use a temporary one.
@@ -174,6 +186,22 @@ ClusterLock::ClusterLock(const std::string& directory) : descriptor_(::open(dire
 
 ClusterLock::~ClusterLock() { ::close(descriptor_); }
 
+ClusterLog::ClusterLog(const std::filesystem::path& directory) : path_(directory / "cluster.log") {
+  writePrivateFile(path_, {});
+  descriptor_ = ::open(path_.c_str(), O_RDWR | O_APPEND | O_CLOEXEC);
+  if (descriptor_ < 0) throw ToolError("cannot write " + path_);
+}
+
+ClusterLog::~ClusterLog() { ::close(descriptor_); }
+
+std::string ClusterLog::lastLines() const {
+  constexpr off_t kMaxBytes = 8192;
+  const off_t start = std::max<off_t>(::lseek(descriptor_, 0, SEEK_END) - kMaxBytes, 0);
+  std::string text(kMaxBytes, '\0');
+  text.resize(static_cast<std::size_t>(std::max<ssize_t>(::pread(descriptor_, text.data(), text.size(), start), 0)));
+  return start == 0 ? text : text.substr(text.find('\n') + 1);
+}
+
 int nodesIn(const std::filesystem::path& directory) {
   int count = 0;
   while (std::filesystem::exists(directory / fmt::format("node-{}.properties", count + 1))) ++count;
@@ -217,6 +245,7 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const
     const std::string data = std::filesystem::absolute(node.data).string();
     for (const auto& [key, value] : config::localClusterSettings(node.id, layout.nodes, data))
       text += fmt::format("{}={}\n", key, value);
+    if (layout.isTemporary) text += smallInternalTopics(layout);
     const int controllerPort = controllerPorts[static_cast<std::size_t>(node.id - 1)];
     writePrivateFile(node.file, text.append(more) + listenerLines(layout, protocol, node.id, controllerPort));
   }
@@ -239,6 +268,12 @@ std::vector<ClusterNode> givenFiles(const std::vector<std::string>& files) {
     nodes.push_back({.id = id, .file = file, .isBroker = config::isBroker(settings)});
   }
   return nodes;
+}
+
+std::set<std::string> warningsAbout(const std::vector<ClusterNode>& nodes) {
+  std::vector<std::string> warnings;
+  for (const ClusterNode& node : nodes) (void)readClusterFile(node, warnings);
+  return {warnings.begin(), warnings.end()};
 }
 
 std::string prepareDirectories(const std::vector<ClusterNode>& nodes) {

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <poll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -28,8 +29,15 @@ using broker::faults::kFaultTableDescriptor;
 
 [[nodiscard]] TimePoint signalDeadline() { return systemClock().now() + std::chrono::seconds(30); }
 
-/// Starts a program with `output` as its standard output.
-[[nodiscard]] Result<pid_t> spawn(std::vector<std::string> words, int output, int faultTable) {
+/// Drops the line if the log is a full pipe. The caller holds the nodes' lock, so a wait would block all fault
+/// commands.
+void logLine(int log, const std::string& line) {
+  pollfd room{log, POLLOUT, 0};
+  if (::poll(&room, 1, 0) == 1) Output(log).write(line + "\n");
+}
+
+/// Starts a program with `output` as its standard output, and `log` as its standard error.
+[[nodiscard]] Result<pid_t> spawn(std::vector<std::string> words, int output, int log, int faultTable) {
   std::vector<char*> pointers(words.size() + 1);
   for (std::size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
   const pid_t child = platform::forkTiedChild(SIGTERM);
@@ -40,6 +48,7 @@ using broker::faults::kFaultTableDescriptor;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);  // the forking thread blocks all signals
   ::dup2(output, STDOUT_FILENO);
+  ::dup2(log, STDERR_FILENO);
   if (faultTable >= 0) {
     ::dup2(faultTable, kFaultTableDescriptor);
     ::fcntl(kFaultTableDescriptor, F_SETFD, 0);
@@ -50,9 +59,9 @@ using broker::faults::kFaultTableDescriptor;
 }
 
 /// A tied child ends with the thread that forked it, and the caller's thread may serve only one HTTP request.
-[[nodiscard]] Result<pid_t> spawnFromOwnThread(std::vector<std::string> words, int output, int faultTable) {
+[[nodiscard]] Result<pid_t> spawnFromOwnThread(std::vector<std::string> words, int output, int log, int faultTable) {
   using Task = std::packaged_task<Result<pid_t>()>;
-  const auto task = std::make_shared<Task>([&] { return spawn(std::move(words), output, faultTable); });
+  const auto task = std::make_shared<Task>([&] { return spawn(std::move(words), output, log, faultTable); });
   const auto child = task->get_future().share();
   startThread([child, task] {
     (*task)();
@@ -82,9 +91,9 @@ struct NodeProcesses::Process {
     } else if (pid != 0 && ::waitpid(pid, &status, WNOHANG) == pid) {
       const std::string byHand = "klamm broker " + node.file + (node.data.empty() ? "" : " --data " + node.data) +
                                  (node.overrides.empty() ? "" : " --override ...");
-      reportError(fmt::format("node {} has exited{}. To restart it: {}", node.id,
-                              WIFSIGNALED(status) ? " on a signal" : "",
-                              obeysFaults ? fmt::format("use the fault command 'restart {}'", node.id) : byHand));
+      logLine(node.log, fmt::format("error: node {} has exited{}. To restart it: {}", node.id,
+                                    WIFSIGNALED(status) ? " on a signal" : "",
+                                    obeysFaults ? fmt::format("use the fault command 'restart {}'", node.id) : byHand));
       forget();
     }
     if (pid == 0) return NodeState::Stopped;
@@ -103,7 +112,7 @@ struct NodeProcesses::Process {
     address = printed.substr(kReady.size(), end - kReady.size());
     const std::string line = fmt::format("ready {} node {} pid {}", address, node.id, pid);
     if (node.isQuiet)
-      say(line);
+      logLine(node.log, line);
     else
       print(line + "\n");
   }
@@ -133,7 +142,7 @@ struct NodeProcesses::Process {
 
   void awaitStop(TimePoint deadline) {
     if (wait(deadline)) return;
-    reportError(fmt::format("node {} did not stop in time and is being killed", node.id));
+    logLine(node.log, fmt::format("error: node {} did not stop in time and is being killed", node.id));
     kill();
   }
 
@@ -196,13 +205,14 @@ Status NodeProcesses::start(Slot node) {
   words.push_back(fmt::format("--log-prefix=(node {}) ", process.node.id));
   for (const auto& [key, value] : process.node.overrides) words.push_back(fmt::format("--override={}={}", key, value));
   if (process.node.isThrowaway) words.emplace_back("--throwaway");
+  if (!process.node.hasShortcuts) words.emplace_back("--no-shortcuts");
   // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
   if (faultTable_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
   int ends[2];
   if (platform::openPipe(ends, O_NONBLOCK) != 0)
     return fail(ErrorCode::IoFailed, fmt::format("cannot create a pipe: {}", std::strerror(errno)));
-  const Result<pid_t> child = spawnFromOwnThread(std::move(words), ends[1], faultTable_);
+  const Result<pid_t> child = spawnFromOwnThread(std::move(words), ends[1], process.node.log, faultTable_);
   ::close(ends[1]);
   process.output = ends[0];
   process.obeysFaults = faultTable_ >= 0;

@@ -2,6 +2,7 @@
 // The klamm-broker processes of `klamm cluster start`.
 
 #include <sys/types.h>
+#include <unistd.h>
 
 #include <optional>
 #include <string>
@@ -19,7 +20,9 @@ struct ClusterNode {
   bool isBroker = true;
   broker::config::BrokerConfig::Entries overrides = {};  ///< take precedence over `file`
   bool isThrowaway = false;                              ///< its data is temporary: no fsync, no clean shutdown
-  bool isQuiet = false;                                  ///< its "ready" line goes to stderr
+  bool hasShortcuts = true;
+  bool isQuiet = false;     ///< its "ready" line goes to `log`
+  int log = STDERR_FILENO;  ///< the descriptor for its log, and for messages about it
 };
 
 /// Prints a line when a node becomes ready or exits on its own. The destructor stops all nodes.

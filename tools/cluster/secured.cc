@@ -70,7 +70,7 @@ std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory
   const LocalSecurity security = securityFrom(arguments);
   const std::vector<ClusterNode> nodes =
       makeFiles(directory, layout, security.protocol(), propertiesText(security.nodeSettings()));
-  if (!security.certificate().empty()) writePrivateFile(directory / "certificate.pem", security.certificate());
+  if (!security.certificate().empty()) writePrivateFile(certificateIn(directory), security.certificate());
   if (security.users().empty()) {
     writePrivateFile(directory / "client.properties", propertiesText(orThrow(security.clientSettings(""))));
     return nodes;

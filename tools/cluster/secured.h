@@ -16,5 +16,9 @@ namespace klamm::tools {
                                                         const ClusterLayout& layout, const Arguments& arguments);
 /// Returns the properties files for the clients of the cluster in `directory`, sorted.
 [[nodiscard]] std::vector<std::string> clientFilesIn(const std::filesystem::path& directory);
+/// Returns the path of that cluster's certificate. The file exists only with --tls.
+[[nodiscard]] inline std::filesystem::path certificateIn(const std::filesystem::path& directory) {
+  return directory / "certificate.pem";
+}
 
 }  // namespace klamm::tools

@@ -13,6 +13,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/text.h"
 #include "cluster/directories.h"
 #include "cluster/node_processes.h"
 #include "cluster/own_console.h"
@@ -38,6 +39,9 @@ constexpr Option kStartOptions[] = {
      "Accept clients on this port and the following ones, one per node. By default, free ports."},
     {"advertise", Takes::Value, "HOST", "Accept clients on all interfaces, and tell them to connect to this host."},
     {"override", Takes::Value, "KEY=VALUE", "Change a broker setting on all nodes for this run. May be repeated."},
+    {"topic", Takes::Value, "NAME[:PARTITIONS]", "Create this topic unless it exists. May be repeated."},
+    {"no-shortcuts", Takes::Nothing, "",
+     "Make clients wait and retry where they would on Apache Kafka: for a new topic, a new group or a new leader."},
     {"user", Takes::Value, "NAME:PASSWORD", "Require a login with PLAIN or SCRAM, and add this user. May be repeated."},
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
@@ -52,7 +56,8 @@ constexpr Option kStartOptions[] = {
     // "run" has only the options above.
     {"config", Takes::Value, "FILE...", "A server.properties for each node, instead of --nodes and --data."},
     {"scenario", Takes::Value, "FILE", "Run the fault commands in this file once the cluster is ready."},
-    {"json", Takes::Nothing, "", "Print one line of JSON when the cluster is ready. All other output goes to stderr."},
+    {"json", Takes::Nothing, "",
+     "Print one line of JSON when the cluster is ready. The nodes log to a file that it names, instead of stderr."},
     {"stop-on-eof", Takes::Nothing, "", "Stop when standard input closes, for example because the caller was killed."},
     {"parent", Takes::Value, "PID",
      "Stop when this process is no longer the parent, even if its children keep the input open."},
@@ -120,6 +125,20 @@ config::BrokerConfig::Entries overridesOf(const Arguments& arguments) {
   return entries;
 }
 
+/// Returns a fault command for each --topic.
+std::vector<std::string> topicCommandsOf(const Arguments& arguments) {
+  std::vector<std::string> commands;
+  for (const std::string& topic : arguments.all("topic")) {
+    const std::string name = topic.substr(0, topic.find(':'));
+    const bool hasCount = name != topic;
+    const int partitions = hasCount ? parseDecimal<int>(topic.substr(name.size() + 1)).value_or(0) : 1;
+    const bool isOneWord = !name.empty() && name.find_first_of(" \t\r\n#") == std::string::npos;
+    if (!isOneWord || partitions < 1) throw UsageError("--topic must be NAME or NAME:PARTITIONS, such as orders:3");
+    commands.push_back("create-topic " + name + (hasCount ? fmt::format(" partitions={}", partitions) : ""));
+  }
+  return commands;
+}
+
 /// One call of "start", or of "run" if it has a command.
 class LocalCluster {
  public:
@@ -132,12 +151,19 @@ class LocalCluster {
     if (arguments_.has("ui-config") && !uiPort_ && !registryPort_)
       throw UsageError("--ui-config needs --ui-port or --registry-port");
     nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
+    const bool isThrowaway = temporary_.has_value();
+    if (arguments_.has("json")) openLog();
     for (ClusterNode& node : nodes_) {
       node.overrides = overrides;
-      node.isThrowaway = temporary_.has_value();
+      node.isThrowaway = isThrowaway;
+      node.hasShortcuts = !arguments_.has("no-shortcuts");
       node.isQuiet = arguments_.has("json") || !command_.empty();
+      if (log_) node.log = log_->descriptor();
     }
-    return faultPort_ || uiPort_ || arguments_.has("scenario") ? runWithFaults() : runPlain();
+
+    const int code = faultPort_ || uiPort_ || arguments_.has("scenario") ? runWithFaults() : runPlain();
+    if (code != 0 && log_) say(trimmed(log_->lastLines()));  // a temporary directory takes the reason with it
+    return code;
   }
 
  private:
@@ -156,7 +182,8 @@ class LocalCluster {
     if (data && data->find_first_of(",\\") != std::string::npos)
       throw UsageError("--data: the path must not contain a comma or a backslash");
     const int existing = data ? nodesIn(*data) : 0;
-    const ClusterLayout layout = layoutOf(arguments_, existing);
+    ClusterLayout layout = layoutOf(arguments_, existing);
+    layout.isTemporary = !data;
     if (!data) temporary_.emplace();
     directory_ = data ? *data : temporary_->path();
     std::filesystem::create_directories(directory_);
@@ -171,7 +198,13 @@ class LocalCluster {
     return makeSecuredFiles(directory_, layout, arguments_);
   }
 
-  /// Returns true when all nodes are ready, and false if a node ends or a signal arrives first.
+  /// A fixture need not read stderr, so the nodes must not fill it.
+  void openLog() {
+    if (directory_.empty()) temporary_.emplace();
+    log_.emplace(directory_.empty() ? temporary_->path() : directory_);
+  }
+
+  /// Returns true when all nodes and topics are ready, and false if a node ends or a signal arrives first.
   bool startAll(NodeProcesses& processes) {
     for (faults::Slot slot = 1; slot <= nodes_.size(); ++slot) orThrow(processes.start(slot));
     while (processes.count(faults::NodeState::Serving) < nodes_.size()) {
@@ -188,10 +221,38 @@ class LocalCluster {
       json_["nodes"].back()["address"] = address->toString();
       servers_ += (servers_.empty() ? "" : ",") + address->toString();
     }
-    return true;
+    return topicCommands_.empty() || createTopics(processes);
   }
 
-  int codeOfUnfinishedStart() const { return Supervisor::stopRequested && command_.empty() ? 0 : 1; }
+  /// Returns false if a stop is requested first.
+  bool createTopics([[maybe_unused]] NodeProcesses& processes) const {
+#ifdef KLAMM_WITH_BROKER
+    const faults::SharedFaultTable noFaults = orThrow(faults::makeSharedFaultTable(nodeIds(), /*hasJournal=*/false));
+    faults::Injector injector(*noFaults.faultTable, processes, Supervisor::stopRequested);
+    for (const std::string& command : topicCommands_) {
+      const auto created = injector.run(command);
+      if (Supervisor::stopRequested) return false;
+      orThrow(created);
+    }
+    return true;
+#else
+    throw ToolError("--topic needs a build of klamm that includes the broker");
+#endif
+  }
+
+  std::vector<std::int32_t> nodeIds() const {
+    std::vector<std::int32_t> ids;
+    for (const ClusterNode& node : nodes_) ids.push_back(node.id);
+    return ids;
+  }
+
+  int codeOfUnfinishedStart() const {
+    if (Supervisor::isInputClosed)
+      throw ToolError(
+          "--stop-on-eof: standard input closed before the cluster was ready. Connect it to a pipe, and keep that "
+          "open");
+    return Supervisor::stopRequested && command_.empty() ? 0 : 1;
+  }
 
   std::vector<std::string> clientFiles() const {
     return directory_.empty() ? std::vector<std::string>() : clientFilesIn(directory_);
@@ -207,19 +268,28 @@ class LocalCluster {
     return registry;
   }
 
+  void announceAsJson(const std::string& faultUrl) {
+    for (const std::string& warning : warningsAbout(nodes_)) say("warning: " + warning);  // few people read the log
+
+    json_["bootstrap"] = servers_;
+    json_["version"] = KLAMM_VERSION;
+    json_["log"] = log_->path();
+    if (!faultUrl.empty()) json_["faults"] = faultUrl;
+    if (!uiLink_.empty()) json_["ui"] = uiLink_;
+    if (registryPort_) json_["registry"] = registryUrl_;
+    if (!directory_.empty()) {
+      json_["directory"] = directory_;
+      if (const auto files = clientFiles(); !files.empty()) json_["clients"] = files;
+      if (const auto file = certificateIn(directory_); std::filesystem::exists(file))
+        json_["certificate"] = file.string();
+    }
+    print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+  }
+
   /// Prints lines for scripts and, on a terminal, a command to try next.
   void announce(const std::string& faultUrl) {
+    if (arguments_.has("json")) return announceAsJson(faultUrl);
     const auto files = clientFiles();
-    if (arguments_.has("json")) {
-      json_["bootstrap"] = servers_;
-      if (!faultUrl.empty()) json_["faults"] = faultUrl;
-      if (!uiLink_.empty()) json_["ui"] = uiLink_;
-      if (registryPort_) json_["registry"] = registryUrl_;
-      if (!directory_.empty()) json_["directory"] = directory_;
-      if (!files.empty()) json_["clients"] = files;
-      print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
-      return;
-    }
     if (!faultUrl.empty()) print("faults " + faultUrl + "\n");
     if (!uiLink_.empty()) print("ui " + uiLink_ + "\n");
     if (registryPort_) print("registry " + registryUrl_ + "\n");
@@ -259,9 +329,7 @@ class LocalCluster {
   /// Runs until a stop is requested or the scenario fails. In this mode, a node that exits is not an error.
   int runWithFaults() {
 #ifdef KLAMM_WITH_BROKER
-    std::vector<std::int32_t> ids;
-    for (const ClusterNode& node : nodes_) ids.push_back(node.id);
-    const faults::SharedFaultTable shared = orThrow(faults::makeSharedFaultTable(ids, faultPort_.has_value()));
+    const faults::SharedFaultTable shared = orThrow(faults::makeSharedFaultTable(nodeIds(), faultPort_.has_value()));
     const auto file = arguments_.text("scenario");
     const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
     if (file) orThrow(faults::parseScenario(scenario, *shared.faultTable));
@@ -314,10 +382,12 @@ class LocalCluster {
   const std::optional<std::uint16_t> faultPort_ = arguments_.port("fault-port");
   const std::optional<std::uint16_t> uiPort_ = arguments_.port("ui-port");
   const std::optional<std::uint16_t> registryPort_ = arguments_.port("registry-port");
+  const std::vector<std::string> topicCommands_ = topicCommandsOf(arguments_);
   Supervisor supervisor_{arguments_.has("stop-on-eof"), arguments_.int32("parent")};
   std::optional<TemporaryDirectory> temporary_;
   std::optional<ClusterLock> lock_;
-  std::string directory_;  ///< empty with --config
+  std::optional<ClusterLog> log_;  ///< only with --json
+  std::string directory_;          ///< empty with --config
   std::vector<ClusterNode> nodes_;
   std::string servers_;
   std::string uiLink_;
@@ -340,6 +410,7 @@ extern const Command kClusterStartCommand = {
     .examples =
         "  klamm cluster start -n 3                     three nodes, data deleted at exit\n"
         "  klamm cluster start -n 3 --data ./cluster    three nodes, data kept\n"
+        "  klamm cluster start --topic orders:3         with a topic of three partitions\n"
         "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
         "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
         "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
@@ -360,6 +431,7 @@ extern const Command kClusterRunCommand = {
     .usage = "[-n N] [options] -- COMMAND [ARGUMENT...]",
     .examples =
         "  klamm cluster run -- go test ./...\n"
+        "  klamm cluster run --no-shortcuts --topic orders:3 -- mvn test\n"
         "  klamm cluster run -n 1 --port 9092 -- npm test\n"
         "  klamm cluster run --fault-port 0 -- sh -c 'curl -d \"kill 2\" $KLAMM_FAULTS && ./test'\n",
     .options = {std::begin(kStartOptions), std::ranges::find(kStartOptions, "config", &Option::name)},

@@ -105,7 +105,8 @@ Supervisor::Supervisor(bool stopsOnEof, std::optional<int> parent) {
   if (!stopsOnEof && !parent) return;
   watcher_ = startThread([stopsOnEof, parent] {
     while (!stopRequested) {
-      if (!hasInputEnded(stopsOnEof ? STDIN_FILENO : -1) && (!parent || ::getppid() == *parent)) continue;
+      isInputClosed = hasInputEnded(stopsOnEof ? STDIN_FILENO : -1);
+      if (!isInputClosed && (!parent || ::getppid() == *parent)) continue;
       stopRequested = true;
       ::kill(::getpid(), SIGCHLD);  // ends sleepBriefly()
     }

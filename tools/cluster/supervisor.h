@@ -32,6 +32,8 @@ class Supervisor {
 
   /// Any thread may read or set this.
   static inline std::atomic<bool> stopRequested = false;
+  /// Whether the end of standard input has requested the stop.
+  static inline std::atomic<bool> isInputClosed = false;
 
   /// Sleeps for a short time, or until a signal arrives.
   static void sleepBriefly();

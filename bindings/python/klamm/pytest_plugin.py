@@ -65,8 +65,8 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "kafka(nodes=1, config=None, users=None, acls=False, tls=False, registry=False, explore=False): "
-        "options for the kafka fixture",
+        "kafka(nodes=1, config=None, users=None, acls=False, tls=False, registry=False, shortcuts=True, "
+        "explore=False): options for the kafka fixture",
     )
 
 
@@ -111,7 +111,8 @@ class _Fixtures:
                 yield cluster
 
 
-def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[Kit]:
+def _use_existing(servers: str, nodes: int = 1, shortcuts: bool = True, **settings: object) -> Iterator[Kit]:
+    """Runs a test that asks for no shortcuts too, since Apache Kafka has none."""
     if any(settings.values()):
         pytest.skip(f"cannot apply {', '.join(settings)} with --klamm-bootstrap")
     kit = _ExistingCluster(servers)

@@ -21,7 +21,7 @@ import time
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Self
+from typing import IO, Any, Self
 
 from . import Admin, ConfigResource, ConfigResourceType, Consumer, ConsumerRecord, NewTopic, OffsetSpec, Producer
 from . import TopicPartition, _arguments, errors
@@ -303,7 +303,7 @@ class _Tool:
         self._owner = os.getpid()
         self._final_log = ""
         self.description: dict[str, Any] = {}
-        self.log = tempfile.TemporaryFile("a+b", buffering=0)
+        self.log: IO[bytes] = tempfile.TemporaryFile("a+b", buffering=0)  # its stderr, until it names the nodes' log
         self._process = subprocess.Popen(
             [KLAMM, "cluster", "start", "--json", "--stop-on-eof", f"--parent={self._owner}", *options],
             stdin=subprocess.PIPE,
@@ -312,7 +312,8 @@ class _Tool:
             start_new_session=True,  # so that it survives a kill of our process group, and can clean up
         )
 
-    def await_ready(self) -> None:
+    def await_ready(self) -> list[str]:
+        """Returns the tool's warnings about the settings."""
         assert self._process.stdout
         with selectors.DefaultSelector() as selector:
             selector.register(self._process.stdout, selectors.EVENT_READ)
@@ -321,6 +322,10 @@ class _Tool:
         if not (line := self._process.stdout.readline()):
             raise errors.KafkaError(f"cannot start the cluster: {self.read_log().strip()}")
         self.description = json.loads(line)
+        messages = self.read_log()
+        with self.log:
+            self.log = open(self.description["log"], "a+b", buffering=0)  # it stays readable when the tool deletes it
+        return re.findall(r"^warning: (.*)", messages, re.M)
 
     def read_log(self) -> str:
         if self.log.closed:
@@ -347,7 +352,8 @@ class Cluster(Kit):
     `config` has broker settings. Topics get up to three replicas by default. With `users`, a mapping of names to
     passwords, clients must log in with PLAIN or SCRAM. `acls` enforces ACLs, and needs a user "admin", who may do
     anything. `tls` turns on TLS, with the certificate in `directory / "certificate.pem"`. `registry` adds a schema
-    registry at `registry_url`.
+    registry at `registry_url`. With `shortcuts=False`, clients wait and retry where they would on Apache Kafka: the
+    first request for a new topic fails, a new group waits 3 s, and a killed leader is replaced only after 9 s.
 
     The nodes and their data are removed by close(), by the garbage collector, or when this process dies.
 
@@ -371,15 +377,15 @@ class Cluster(Kit):
         acls: bool = False,
         tls: bool = False,
         registry: bool = False,
+        shortcuts: bool = True,
     ) -> None:
         options = [f"--nodes={_arguments.integer('nodes', nodes, least=1)}", "--fault-port=0"]
-        # Some disks take seconds to delete the default of 50 partitions.
-        internal = "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"
-        options += [f"--override={topic}.num.partitions={nodes}" for topic in internal]
         options += [f"--override={key}={setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
         options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
         if _arguments.instance("registry", registry, bool):
             options.append("--registry-port=0")
+        if not _arguments.instance("shortcuts", shortcuts, bool):
+            options.append("--no-shortcuts")
         for user, password in _arguments.pairs("users", users or {}):
             if ":" in _arguments.instance("a name in users", user, str):
                 raise ValueError("a name in users must not contain a colon")
@@ -389,13 +395,12 @@ class Cluster(Kit):
         self._finalizer = weakref.finalize(self, self._tool.stop)
         self._finalizer.atexit = False  # clients flush at exit, and the tool stops by itself afterwards
         try:
-            self._tool.await_ready()
+            found = self._tool.await_ready()
         except BaseException:
             self.close()
             raise
-        for warning in re.findall(r" warning \(node 1\) (.*)", self.logs()):
-            if any(key in warning for key in config or ()):  # such as a misspelt key
-                warnings.warn(warning, stacklevel=2)
+        for warning in found:  # such as a misspelt key
+            warnings.warn(warning, stacklevel=2)
         ready = self._tool.description
         self.nodes = [node["id"] for node in ready["nodes"]]
         self.directory = pathlib.Path(ready["directory"])

@@ -12,6 +12,7 @@
 #include "coordinator/shard_of.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
+#include "protocol/19_create_topics.h"
 #include "protocol/43_elect_leaders.h"
 #include "protocol/45_alter_partition_reassignments.h"
 #include "protocol/46_list_partition_reassignments.h"
@@ -52,7 +53,7 @@ struct Peer {
 
 /// Sends one request on a new connection and waits for the response on the calling thread.
 template <class Request>
-[[nodiscard]] Result<typename Request::Response> sendRequest(const Peer& broker, const Request& request) {
+[[nodiscard]] Result<typename Request::Response> exchange(const Peer& broker, const Request& request) {
   constexpr client::NodeId kOnlyNode = -1;
   KLAMM_TRY_ASSIGN(const client::ClientSettings settings, settingsFor(broker));
   const auto loop = net::makeLoop();
@@ -71,26 +72,72 @@ template <class Request>
   loop->run();
   if (!response && response.error().retriable())
     return fail(ErrorCode::NetworkException, broker.address.toString() + " does not respond");
+  return response;
+}
+
+/// Like exchange(), but also fails if the response has an error code.
+template <class Request>
+[[nodiscard]] Result<typename Request::Response> sendRequest(const Peer& broker, const Request& request) {
+  auto response = exchange(broker, request);
   if (!response || response->errorCode == ErrorCode::None) return response;
   if constexpr (std::is_same_v<Request, FaultRequest>) return fail(response->errorCode, response->errorMessage);
   return fail(response->errorCode,
               fmt::format("{} failed with {}", Request::kInfo.name, errorName(response->errorCode)));
 }
 
-[[nodiscard]] Result<Partition> describe(const Peer& broker, const Command& command) {
+/// Returns no partitions if the broker does not know the topic.
+[[nodiscard]] Result<std::vector<Partition>> partitionsOf(const Peer& broker, const std::string& topic) {
   protocol::MetadataRequest request{.allowAutoTopicCreation = false};
-  request.topics.emplace().push_back({.name = command.topic});
-  KLAMM_TRY_ASSIGN(const auto response, sendRequest(broker, request));
-  for (const auto& topic : response.topics) {
-    const auto count = static_cast<std::int32_t>(topic.partitions.size());
-    const std::int32_t index =
-        command.group.empty() || count == 0 ? command.partition : coordinator::shardOf(command.group, count);
-    for (const Partition& partition : topic.partitions)
-      if (partition.partitionIndex == index) return partition;
-  }
+  request.topics.emplace().push_back({.name = topic});
+  KLAMM_TRY_ASSIGN(auto response, sendRequest(broker, request));
+  return response.topics.empty() ? std::vector<Partition>() : std::move(response.topics.front().partitions);
+}
+
+[[nodiscard]] Result<Partition> describe(const Peer& broker, const Command& command) {
+  KLAMM_TRY_ASSIGN(const auto partitions, partitionsOf(broker, command.topic));
+  const auto count = static_cast<std::int32_t>(partitions.size());
+  const std::int32_t index =
+      command.group.empty() || count == 0 ? command.partition : coordinator::shardOf(command.group, count);
+  for (const Partition& partition : partitions)
+    if (partition.partitionIndex == index) return partition;
   if (!command.group.empty())  // this request creates the topic
     KLAMM_TRY(sendRequest(broker, protocol::FindCoordinatorRequest{.coordinatorKeys = {command.group}}));
   return notReady(command, "does not exist");
+}
+
+/// Succeeds also if the topic exists, because an earlier attempt may have created it.
+[[nodiscard]] Status requestTopic(const Peer& broker, const Command& command) {
+  const protocol::CreateTopicsRequest request{
+      .topics = {{.name = command.topic, .numPartitions = command.partitions, .replicationFactor = command.replicas}},
+      .timeoutMs = kRequestTimeoutMs};
+  KLAMM_TRY_ASSIGN(const auto response, exchange(broker, request));
+  for (const auto& result : response.topics) {
+    if (result.errorCode == ErrorCode::None || result.errorCode == ErrorCode::TopicAlreadyExists) continue;
+    const std::string reason = result.errorMessage.value_or(std::string(errorSentence(result.errorCode)));
+    return fail(result.errorCode, fmt::format("cannot create topic {}: {}", command.topic, reason));
+  }
+  return {};
+}
+
+/// Succeeds if the broker knows the topic and its leaders. Requests the topic if the broker does not know it.
+[[nodiscard]] Status ensureTopic(const Peer& broker, const Command& command) {
+  KLAMM_TRY_ASSIGN(auto partitions, partitionsOf(broker, command.topic));
+  if (partitions.empty()) {
+    KLAMM_TRY(requestTopic(broker, command));
+    KLAMM_TRY_ASSIGN(partitions, partitionsOf(broker, command.topic));
+  }
+  if (partitions.empty())
+    return fail(ErrorCode::LeaderNotAvailable, fmt::format("topic {} has not reached every broker", command.topic));
+
+  const auto replicas = std::ssize(partitions.front().replicaNodes);
+  if ((command.partitions > 0 && command.partitions != std::ssize(partitions)) ||
+      (command.replicas > 0 && command.replicas != replicas))
+    return fail(ErrorCode::TopicAlreadyExists, fmt::format("topic {} already exists, with partitions={} replicas={}",
+                                                           command.topic, partitions.size(), replicas));
+  for (const Partition& partition : partitions)
+    if (partition.leaderId < 0)
+      return notReady({.topic = command.topic, .partition = partition.partitionIndex}, "has no leader");
+  return {};
 }
 
 [[nodiscard]] Status reorderReplicas(const Peer& broker, const Command& command,
@@ -143,6 +190,18 @@ bool replaceIfEqual(std::atomic<T>& entry, std::type_identity_t<T> expected, std
 }
 
 }  // namespace
+
+Status tryCreateTopic(const FaultTable& faultTable, Nodes& nodes, const Command& command, TimePoint deadline) {
+  Status best = fail(ErrorCode::LeaderNotAvailable, "no broker is running");
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
+    const auto broker = servingBroker(nodes, slot, deadline);
+    if (!broker) continue;
+    const Status known = ensureTopic(*broker, command);
+    if (!known && !hasCutLink(faultTable, slot)) return known;
+    if (!best) best = known;
+  }
+  return best;
+}
 
 Result<std::int32_t> findLeader(const FaultTable& faultTable, Nodes& nodes, const Command& command,
                                 TimePoint deadline) {

@@ -8,6 +8,11 @@
 
 namespace klamm::broker::faults {
 
+/// Takes the next step towards creating `command.topic`. Succeeds once every serving broker knows its leaders, except
+/// for brokers with a cut link. Fails if the topic exists with other numbers than the command names.
+[[nodiscard]] Status tryCreateTopic(const FaultTable& faultTable, Nodes& nodes, const Command& command,
+                                    TimePoint deadline);
+
 /// Returns the id of the leader with the highest epoch that any broker knows, unless that node has stopped.
 [[nodiscard]] Result<std::int32_t> findLeader(const FaultTable& faultTable, Nodes& nodes, const Command& command,
                                               TimePoint deadline);

@@ -70,6 +70,12 @@ constexpr std::string_view kServedApis[] = {
   return expected(fmt::format("a node ({}){}", fmt::join(ids, ", "), allowsClients ? " or 'clients'" : ""), word);
 }
 
+[[nodiscard]] Result<std::int32_t> parseReplicas(std::string_view word, const FaultTable& faultTable) {
+  const auto replicas = parseNumber(word, 1);
+  if (replicas && std::cmp_less_equal(*replicas, faultTable.nodes)) return replicas;
+  return expected(fmt::format("1 to {} replicas, one for each node at most", faultTable.nodes), word);
+}
+
 [[nodiscard]] Result<Millis> parseTime(std::string_view word) {
   const auto time = word.ends_with('s') && !word.starts_with('+') ? parseShortDuration(word) : std::nullopt;
   if (time && *time <= std::chrono::hours(1)) return *time;
@@ -124,6 +130,8 @@ template <class Field, class Value>
   if (kind == "SKIP") return store(command.skip, parseNumber(word));
   if (kind == "NUMBER") return store(command.after, parseNumber(word));
   if (kind == "PARTITION") return store(command.partition, parseNumber(word));
+  if (kind == "PARTITIONS") return store(command.partitions, parseNumber(word, 1));
+  if (kind == "REPLICAS") return store(command.replicas, parseReplicas(word, faultTable));
   if (kind == "API") {
     command.hasApi = true;
     return store(command.api, parseApi(word));

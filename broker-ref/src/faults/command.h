@@ -23,6 +23,8 @@ struct Command {
   Millis duration = {};                    ///< how far to advance
   std::string topic = {};
   std::int32_t partition = 0;
+  std::int32_t partitions = -1;  ///< of a new topic; here and in `replicas`, -1 means the cluster's default
+  std::int16_t replicas = -1;
   protocol::ApiKey api = {};
   bool hasApi = false;
   ErrorCode error = ErrorCode::None;

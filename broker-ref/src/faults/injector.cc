@@ -180,6 +180,11 @@ Injector::Output Injector::healDisk(const Command& command) {
   return {};
 }
 
+Injector::Output Injector::createTopic(const Command& command) {
+  const TimePoint deadline = requestDeadline(command);
+  return retry(command.time, [&] { return noOutput(tryCreateTopic(faultTable_, nodes_, command, deadline)); });
+}
+
 Injector::Output Injector::leader(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
   return retry(command.time, [&] { return printNodeId(findLeader(faultTable_, nodes_, command, deadline)); });

@@ -14,20 +14,20 @@ import threading
 import unittest
 
 from klammtest.harness import need_address
-from klammtest.run import BIN, ROOT, command_line, reserve_ports
+from klammtest.run import BIN, ROOT, command_line, klamm, reserve_ports, run
 from klammtest.web import http_request
 
 SYNTAX = re.findall(r'^KLAMM_COMMAND\(\w+, "(.*?)"', (ROOT / "broker-ref/src/faults/commands.def").read_text(), re.M)
 
 
 class ClusterTool(unittest.TestCase):
-    def start(self, *options, scenario=None, nodes=("-n", "1"), verb="start"):
+    def start(self, *options, scenario=None, nodes=("-n", "1"), verb="start", stderr=subprocess.PIPE):
         if scenario is not None:
             file = self.enterContext(tempfile.NamedTemporaryFile("w"))
             print(scenario, file=file, flush=True)
             options += ("--scenario", file.name)
         command = [BIN / "klamm", "cluster", verb, *nodes, *options]
-        pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr)
         self.tool = subprocess.Popen(command, text=True, **pipes)
         watchdog = threading.Timer(60, self.tool.kill)
         watchdog.start()
@@ -101,6 +101,61 @@ class ClusterTool(unittest.TestCase):
         self.assertEqual(self.request("POST", "restart 1"), (200, ""))
         self.assertEqual((self.tool.communicate()[0], self.tool.returncode), ("", 0))
         self.assertFalse(os.path.exists(ready["directory"]))
+
+    def test_a_fixture_gets_its_topics_the_certificate_the_log_and_a_warning(self):
+        options = "--topic=orders:3", "--topic=plain", "--override=num.partitons=2", "--tls", "--user=admin:a", "--acls"
+        self.start("--json", "--stop-on-eof", *options, nodes=("-n", "2"))
+        ready = json.loads(self.tool.stdout.readline())
+        self.assertEqual(f"klamm {ready['version']}\n", run(BIN / "klamm", "--version").stdout.decode())
+        self.assertIn("BEGIN CERTIFICATE", pathlib.Path(ready["certificate"]).read_text())
+        self.assertIn("(node 2) broker 2 is live", pathlib.Path(ready["log"]).read_text())
+        client = "--bootstrap-server", ready["bootstrap"], "--command-config", *ready["clients"]
+        klamm("consumer-groups", *client, "--describe", "--group=g", check=False)  # creates __consumer_offsets
+        counts = re.findall(
+            r"Topic: (\S+).*PartitionCount: (\d+)", klamm("topics", *client, "--describe").stdout.decode()
+        )
+        self.assertEqual(dict(counts), {"orders": "3", "plain": "1", "__consumer_offsets": "2"})
+        self.assertRegex(self.tool.communicate()[1], r"\Awarning: .*did you mean num.partitions\?\n\Z")
+
+    def test_a_topic_that_was_kept_must_have_the_same_partitions(self):
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        for _ in range(2):
+            self.start("--data", data, "--topic=t:2")
+            self.printed("bootstrap")
+            self.keep_ports(data)
+            self.tool.terminate()
+            self.assertEqual(self.tool.wait(20), 0)
+        self.assertIn(
+            "topic t already exists, with partitions=2", self.rejection("--json", "--data", data, "--topic=t:3")
+        )
+
+    def test_a_node_that_cannot_start_is_explained_on_stderr_despite_the_log_file(self):
+        busy = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        file = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        print(f"listeners=PLAINTEXT://127.0.0.1:{busy}", file=file, flush=True)
+        self.assertIn("another broker may be running", self.rejection("--json", "--config", file.name))
+
+    def test_input_that_is_closed_at_the_start_is_reported(self):
+        self.assertIn("standard input closed", self.rejection("--json", "--stop-on-eof"))
+
+    def test_fault_commands_work_and_the_cluster_stops_while_stderr_is_full(self):
+        unread, full = os.pipe()
+        for end in (unread, full):
+            self.addCleanup(os.close, end)
+        os.set_blocking(full, False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                os.write(full, b"x")
+        os.set_blocking(full, True)
+        for json_option in (["--json"], []):
+            with self.subTest(json_option):
+                self.start(*json_option, "--stop-on-eof", "--fault-port=0", stderr=full)
+                output = (re.search(r"http://127.0.0.1:(\d+)", line) for line in self.tool.stdout)
+                self.port = int(next(filter(None, output))[1])
+                self.assertEqual(self.request("POST", "kill 1\nrestart 1\nfail-disk 1"), (200, ""))
+                self.assertEqual(self.request("POST", "restart 1")[0], 409)  # the tool reports that the node has exited
+                self.tool.stdin.close()
+                self.assertEqual(self.tool.wait(20), 0)
 
     def two_adjacent_ports(self):
         for _ in range(100):
@@ -181,6 +236,8 @@ class ClusterTool(unittest.TestCase):
             (("--override", "num.partitions"), None, "KEY=VALUE"),
             (("--override", "num.partitions=0"), None, "num.partitions"),
             (("--override", "log.dirs=here"), None, "cannot set log.dirs"),
+            (("--topic", "orders:0"), None, "NAME:PARTITIONS"),
+            (("--topic", "t\nkill 1"), None, "NAME:PARTITIONS"),
             (("--advertise", "host:9092"), None, "without a port"),
             (("--advertise", "host", "--tls"), None, "certificate for localhost"),
         ):
@@ -191,7 +248,8 @@ class ClusterTool(unittest.TestCase):
             self.assertNotEqual(self.tool.returncode, 0)
 
     def rejection(self, *options):
-        done = subprocess.run([BIN / "klamm", "cluster", "start", *options], capture_output=True, text=True, timeout=60)
+        command = [BIN / "klamm", "cluster", "start", *options]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
         self.assertEqual((done.returncode, done.stdout), (1, ""), done.stderr)
         return done.stderr
 

@@ -76,7 +76,7 @@ constexpr int kMaxJobs = 64;
   return text;
 }
 
-/// Returns the line that `klamm cluster start --json` prints among its log lines, or an empty string.
+/// Returns the line that `klamm cluster start --json` prints among its warnings, or an empty string.
 [[nodiscard]] std::string readyLineIn(const ProcessTree::State& state) {
   const std::size_t start = state.output.find("{\"bootstrap\"");
   const std::size_t end = state.output.find('\n', start);

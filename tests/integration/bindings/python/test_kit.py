@@ -13,6 +13,7 @@ import pytest
 from kafka import KafkaProducer
 from klamm import errors, testing
 from klammtest.run import ROOT
+from klammtest.wire import Wire
 
 
 class ConfluentShop:
@@ -70,6 +71,20 @@ def test_order_survives_failover(kafka, Shop):
     assert kafka.values("orders") == [b"tea"]
 
 
+@pytest.mark.parametrize("has_leaders", [True, pytest.param(False, marks=pytest.mark.kafka(shortcuts=False))])
+def test_a_new_topic_is_unknown_at_first_only_without_shortcuts(kafka, has_leaders):
+    with Wire(kafka.bootstrap_servers) as wire:
+        assert wire.has_leaders("new") == has_leaders
+    kafka.produce("other", ["tea"])
+    assert (kafka.values("new"), kafka.values("other")) == ([], [b"tea"])
+
+
+def test_a_misspelt_setting_gives_a_warning():
+    with pytest.warns(UserWarning, match="did you mean num.partitions") as caught:
+        testing.Cluster(2, config={"num.partitons": 2}).close()
+    assert len(caught) == 1
+
+
 def test_every_fault_command_has_a_method_with_all_its_arguments():
     class Recorder(testing.Faults):
         def run_scenario(self, commands):
@@ -80,7 +95,7 @@ def test_every_fault_command_has_a_method_with_all_its_arguments():
     definitions = (ROOT / "broker-ref/src/faults/commands.def").read_text()
     faults, methods = Recorder(), {name for name in vars(testing.Faults) if not name.startswith("_")}
     for verb, syntax, summary in re.findall(
-        r'^KLAMM_COMMAND\(\w+, "(?!sleep|requests)([a-z-]+)(.*?)", (.*)', definitions, re.M
+        r'^KLAMM_COMMAND\(\w+, "(?!sleep|requests|create-topic)([a-z-]+)(.*?)", (.*)', definitions, re.M
     ):
         arguments = [samples.get(kind, kind) for kind in re.findall(r" (\w+)", syntax)]
         options = {name: samples.get(kind, kind) for name, kind in re.findall(r"(\w+)=(\w+)", syntax)}

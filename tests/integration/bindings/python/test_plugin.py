@@ -77,6 +77,7 @@ def test_an_existing_cluster_skips_what_it_cannot_do_and_keeps_its_own_topics(st
             kafka.create_topic("new")
             kafka.kill(1)
 
+        @pytest.mark.kafka(shortcuts=False)
         def test_plain(kafka):
             kafka.create_topic("new")
             pytest.raises(Exception, kafka.create_topic, "old")

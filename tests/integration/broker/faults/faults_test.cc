@@ -15,6 +15,7 @@
 #include "protocol/16_list_groups.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/19_create_topics.h"
+#include "protocol/22_init_producer_id.h"
 
 namespace klamm::broker {
 namespace {
@@ -376,6 +377,39 @@ TEST_P(EveryWay, RejectsBadArguments) {
   EXPECT_THROW(INJECT("kill 1\nrelease Nothing", release("Produce\nkill 1")), Invalid);
   EXPECT_THROW(INJECT("move-leader absent 0 1 timeout=0s", moveLeader("absent", 0, 1, 0s)), TimeoutException);
   EXPECT_FALSE(ping(1).isDisconnected());
+}
+
+TEST_F(FaultTest, CreatesATopicThatEveryReachableBrokerKnows) {
+  startCluster(3);
+  cluster().runScenario("create-topic t partitions=4 replicas=2");
+  for (const int node : {1, 2, 3}) {
+    const auto partitions = describe(node, "t").topics.at(0).partitions;
+    ASSERT_EQ(partitions.size(), 4U);
+    EXPECT_EQ(partitions.back().replicaNodes.size(), 2U);
+  }
+  EXPECT_NO_THROW(cluster().runScenario("create-topic t"));
+  EXPECT_THROW(cluster().runScenario("create-topic t partitions=5"), TopicExistsException);
+  EXPECT_THROW(cluster().runScenario("create-topic a/b"), InvalidTopicException);
+
+  const int isolated = cluster().controller() == 3 ? 2 : 3;
+  for (const int node : {1, 2, 3})
+    if (node != isolated) cluster().cut(isolated, node);
+  cluster().runScenario("create-topic u");
+  EXPECT_EQ(describe(1, "u").topics.at(0).partitions.size(), 1U);
+}
+
+TEST_F(FaultTest, WithoutShortcutsFirstRequestsFailAndADeadNodeStillLeads) {
+  startCluster(3, /*asProcesses=*/false, {{"broker.session.timeout.ms", "600000"}}, /*shortcuts=*/false);
+  MetadataRequest creating;
+  creating.topics.emplace().push_back({.name = "t"});
+  EXPECT_EQ(send(1, creating).get().topics.at(0).errorCode, ErrorCode::UnknownTopicOrPartition);
+  EXPECT_EQ(send(1, FindCoordinatorRequest{.coordinatorKeys = {"g"}}).get().coordinators.at(0).errorCode,
+            ErrorCode::CoordinatorNotAvailable);
+  EXPECT_EQ(send(1, InitProducerIdRequest{.transactionalId = std::nullopt}).get().errorCode,
+            ErrorCode::CoordinatorLoadInProgress);
+
+  cluster().kill(cluster().leader("t", 0));
+  EXPECT_THROW((void)cluster().leader("t", 0, 1s), TimeoutException);
 }
 
 TEST_F(FaultTest, OnlyStopMarksTheShutdownAsClean) {

@@ -68,15 +68,15 @@ class ClusterTest : public testing::Test {
     EXPECT_EQ(tool_->stop(), 0);
   }
 
-  void startCluster(int nodes, bool asProcesses = false,
-                    const std::map<std::string, std::string>& embeddedConfig = {}) {
+  void startCluster(int nodes, bool asProcesses = false, const std::map<std::string, std::string>& embeddedConfig = {},
+                    bool shortcuts = true) {
     if (asProcesses) {
       const char* bin = std::getenv("KLAMM_BIN");
       if (bin == nullptr) throw std::runtime_error("set KLAMM_BIN to the directory that contains klamm");
       tool_.emplace(klamm::test::BrokerProcessOptions{.program = fmt::format("{}/klamm", bin), .clusterNodes = nodes});
       tool_->start();
     } else {
-      embedded = Embedded::start({.nodes = nodes, .config = embeddedConfig, .faultPort = 0});
+      embedded = Embedded::start({.nodes = nodes, .config = embeddedConfig, .faultPort = 0, .shortcuts = shortcuts});
     }
     servers = embedded ? embedded->bootstrapServers() : tool_->printed("bootstrap");
     remote.emplace(embedded ? embedded->faultUrl() : tool_->printed("faults"));

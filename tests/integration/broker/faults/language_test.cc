@@ -41,6 +41,8 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
       {"kill 7x", "a node"},
       {"kill 4294967303", "a node"},
       {"cut clients clients", "the other end"},
+      {"create-topic t partitions=0", "an integer, 1 or more"},
+      {"create-topic t replicas=3", "1 to 2 replicas"},
       {"sleep 5", "a duration"},
       {"sleep ms", "a duration"},
       {"sleep 1.5s", "a duration"},
