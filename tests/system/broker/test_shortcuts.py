@@ -7,7 +7,7 @@ from klammtest.kafka import KafkaCluster
 from klammtest.messages import embedded
 from klammtest.run import wait_until
 
-UNKNOWN_TOPIC, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE = 3, 14, 15
+UNKNOWN_TOPIC, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, UNRELEASED_INSTANCE_ID = 3, 14, 15, 111
 GROUP_KEY, TRANSACTION_KEY, BROKER_RESOURCE = 0, 1, 4
 SMALL_TOPICS = "offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1"
 DEFAULTS = {"heartbeat.interval.ms": "5000", "min.heartbeat.interval.ms": "5000", "assignment.interval.ms": "1000"}
@@ -32,6 +32,7 @@ class Shortcuts(harness.SystemTest):
         self.check_first_requests()
         self.check_group_defaults()
         self.check_first_rebalance()
+        self.check_static_member()
         self.check_pattern()
         self.check_failover()
 
@@ -69,6 +70,12 @@ class Shortcuts(harness.SystemTest):
         members[0].send_request("JoinGroup", 3, protocols=protocols, **request)
         self.assertEqual(members[1].call("JoinGroup", 3, protocols=protocols, **request)["generationId"], 1)
         self.assert_took("the first rebalance", start, 3)
+
+    def check_static_member(self):
+        member = dict(groupId="static", memberId="a", instanceId="i", rebalanceTimeoutMs=30_000)
+        wire, request = self.coordinator(), member | dict(subscribedTopicNames=["t"], topicPartitions=[])
+        errors = [wire.call("ConsumerGroupHeartbeat", 1, **request)["errorCode"] for _ in range(2)]
+        self.assertEqual(errors, [0, UNRELEASED_INSTANCE_ID])
 
     def check_pattern(self):
         wire = self.coordinator()

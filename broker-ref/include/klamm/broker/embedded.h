@@ -165,7 +165,7 @@ class KLAMM_EXPORT Embedded final : public Faults {
   /// Kills all nodes without flushing or closing their logs, simulating a crash.
   void kill();
   /// Heals all faults, stops the running nodes, and starts all nodes on their old ports and directories. Throws as
-  /// start() does.
+  /// start() does. Without shortcuts, the nodes of a cluster first wait for their old sessions to expire, about 9 s.
   void restart();
   using Faults::kill;
   using Faults::restart;

@@ -44,7 +44,7 @@ struct GroupConfig {
   bool allowsUpgrade = true;  ///< by the migration policy
   bool allowsDowngrade = true;
   bool isConsumerProtocolEnabled = true;  ///< group.coordinator.rebalance.protocols
-  bool hasShortcuts = true;               ///< if false, patterns are matched no more often than in Kafka
+  bool hasShortcuts = true;               ///< see BrokerOptions
 
   // Share groups: group.share.*, with the same defaults.
   GroupSetting shareSessionTimeout = consumerSessionTimeout;

@@ -189,10 +189,12 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
   const ConsumerMember* instance = group.staticMember(request.instanceId);
   const ConsumerMember* member = instance != nullptr ? instance : group.member(request.memberId);
   if (member == nullptr) KLAMM_TRY(checkCapacity(group.members().size()));
+  // A static member joins again if the response was lost. Kafka takes it for another process, which is fatal.
+  const bool isRetry = instance != nullptr && instance->id == request.memberId && config_.hasShortcuts;
   if (request.memberEpoch > 0) {
     KLAMM_TRY_ASSIGN(member, group.identify(request.memberId, request.instanceId));
     KLAMM_TRY(checkEpoch(member->current, request));
-  } else if (instance != nullptr && instance->id != request.memberId && !instance->isClassic() &&
+  } else if (instance != nullptr && !isRetry && !instance->isClassic() &&
              instance->current.epoch != kStaticLeaveEpoch) {
     // A classic static member never leaves, so it is replaced at once.
     return fail(ErrorCode::UnreleasedInstanceId,
