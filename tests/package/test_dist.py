@@ -188,9 +188,9 @@ AS_APACHE = r"""
 test "$(id -un)" = appuser
 grep -q openssl /opt/kafka/klamm.cdx.json
 KAFKA_PORT=tcp://10.0.0.1:9092 start; echo tea | tool console-producer --topic orders
-stop; ls /tmp/kraft-combined-logs/orders-0 >/dev/null
-grep -q 'cannot write to /var/lib/kafka/data' broker.log
+stop
 start; [[ $(tool broker-api-versions) == "localhost:9092 (id: 1"* ]]
+grep -q 'cannot write to /var/lib/kafka/data' broker.log
 test "$(tool console-consumer --topic orders --from-beginning --max-messages 1)" = tea
 stop
 

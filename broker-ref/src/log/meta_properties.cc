@@ -30,6 +30,8 @@ Result<MetaProperties> parseMetaProperties(const std::string& text, const std::s
   };
   KLAMM_TRY_ASSIGN(const Properties properties, Properties::parse(text, path));
   const std::string* version = properties.find("version");
+  if (version != nullptr && *version == "0")
+    return bad("a broker with ZooKeeper has written this directory: use an empty directory or volume");
   if (version == nullptr || *version != "1")
     return bad("version is not 1: the directory was written by another program or version");
   MetaProperties result;

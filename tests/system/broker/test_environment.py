@@ -168,11 +168,15 @@ class EnvironmentTest(SystemTest):
         bitnami = {"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093"}
         file = cluster.home / "zookeeper.properties"
         file.write_text("broker.id=2\nzookeeper.connect=zookeeper:2181\nlisteners=PLAINTEXT://127.0.0.1:0\n")
+        used = cluster.home / "used"
+        used.mkdir()
+        (used / "meta.properties").write_text("version=0\nbroker.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n")
         remedy = "remove KAFKA_ZOOKEEPER_CONNECT.*several.*KAFKA_CONTROLLER_QUORUM_VOTERS"
         for word, variables, message in [
             ("--from-env", zookeeper, remedy),
             ("--from-env", zookeeper | {"KAFKA_PROCESS_ROLES": "broker,controller"}, remedy),
             ("--from-env", bitnami, "Bitnami.*KAFKA_CFG_.* KAFKA_"),
+            ("--from-env", {"KAFKA_LOG_DIRS": str(used)}, "ZooKeeper has written.*empty directory"),
             (file, {}, "remove zookeeper.connect.*several.*controller.quorum.voters"),
         ]:
             done = run(BIN / "klamm", "broker", word, env=lone | variables, check=False)
