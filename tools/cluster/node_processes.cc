@@ -89,17 +89,20 @@ struct NodeProcesses::Process {
     if (isStopping) {
       wait({});
     } else if (pid != 0 && ::waitpid(pid, &status, WNOHANG) == pid) {
-      const std::string byHand = "klamm broker " + node.file + (node.data.empty() ? "" : " --data " + node.data) +
-                                 (node.overrides.empty() ? "" : " --override ...");
-      logLine(node.log, fmt::format("error: node {} has exited{}. To restart it: {}", node.id,
-                                    WIFSIGNALED(status) ? " on a signal" : "",
-                                    obeysFaults ? fmt::format("use the fault command 'restart {}'", node.id) : byHand));
+      logLine(node.log, fmt::format("error: node {} has exited{}{}", node.id, WIFSIGNALED(status) ? " on a signal" : "",
+                                    address.empty() ? " before it was ready" : ". To restart it: " + howToRestart()));
       forget();
     }
     if (pid == 0) return NodeState::Stopped;
     if (isPaused) return NodeState::Paused;
     if (address.empty()) readReadyLine();
     return address.empty() ? NodeState::Starting : NodeState::Serving;
+  }
+
+  [[nodiscard]] std::string howToRestart() const {
+    if (obeysFaults) return fmt::format("use the fault command 'restart {}'", node.id);
+    return "klamm broker " + node.file + (node.data.empty() ? "" : " --data " + node.data) +
+           (node.overrides.empty() ? "" : " --override ...") + (node.hasShortcuts ? "" : " --no-shortcuts");
   }
 
   void readReadyLine() {

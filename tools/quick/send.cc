@@ -190,8 +190,9 @@ class SendParser {
 /// Counts acknowledgements, and reports failures as they happen. Threading: any thread.
 class SendReport {
  public:
-  /// `inputName` is "line", "value" or "file".
-  explicit SendReport(std::string_view inputName) : inputName_(inputName) {}
+  /// `inputName` is "line" or "value". If the inputs are `files`, failures have their names instead.
+  SendReport(std::string_view inputName, std::vector<std::string> files)
+      : inputName_(inputName), files_(std::move(files)) {}
 
   void add(const RecordMetadata& record) {
     const std::lock_guard lock(mutex_);
@@ -203,7 +204,8 @@ class SendReport {
   }
   void addFailure(std::uint64_t input, std::string_view reason) {
     const std::uint64_t failures = ++failed_;
-    if (failures <= kMaxShown) reportError(fmt::format("{} {}: {}", inputName_, input, reason));
+    const std::string name = files_.empty() ? fmt::format("{} {}", inputName_, input) : files_.at(input - 1);
+    if (failures <= kMaxShown) reportError(fmt::format("{}: {}", name, reason));
     failure_.signal();
   }
   /// Returns a descriptor that is readable after a failure.
@@ -242,6 +244,7 @@ class SendReport {
   };
 
   const std::string_view inputName_;
+  const std::vector<std::string> files_;
   std::atomic<std::uint64_t> failed_{0};
   platform::Event failure_;
   std::mutex mutex_;
@@ -369,8 +372,7 @@ int runSend(const Arguments& arguments) {
     partitionAdmin.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
   }
 
-  const char* const valueName = arguments.has("file") ? "file" : "value";
-  SendReport report(words.size() > 1 ? valueName : "line");
+  SendReport report(words.size() > 1 ? "value" : "line", arguments.all("file"));
   SendProducer producer(config);
   const StopSignal stop;
   const auto sendAll = [&] {

@@ -133,7 +133,8 @@ class ClusterTool(unittest.TestCase):
         busy = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         file = self.enterContext(tempfile.NamedTemporaryFile("w"))
         print(f"listeners=PLAINTEXT://127.0.0.1:{busy}", file=file, flush=True)
-        self.assertIn("another broker may be running", self.rejection("--json", "--config", file.name))
+        errors = self.rejection("--json", "--config", file.name)
+        self.assertRegex(errors, "another broker may be running.*\nerror: node 1 has exited before it was ready")
 
     def test_input_that_is_closed_at_the_start_is_reported(self):
         self.assertIn("standard input closed", self.rejection("--json", "--stop-on-eof"))

@@ -200,6 +200,8 @@ class TailTest(RecordCommandTest):
         empty.touch()
         self.assert_fails("cannot read .*missing", "send", ours, "--file", lines, "--file", folder / "missing")
         self.assert_fails("Repeat --file", "send", ours, "--file", binary, lines)
+        (folder / "huge").write_bytes(bytes(9_000_000))
+        self.assert_fails("/huge: not acknowledged", "send", ours, "--file", folder / "huge")
         for option in ("-K:", "--json"):
             self.assert_fails("use < FILE", "send", ours, "--file", lines, option)
         self.send("-t", ours, "-k", "k", "--file", binary, "--file", lines)
