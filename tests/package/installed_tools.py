@@ -119,7 +119,7 @@ def check_completion(installed, work):
         ("klamm topics --cre", ["--create"]),
         ("klamm-topics --cre", ["--create"]),
         ("klamm cluster sta", ["start"]),
-        ("klamm cluster start --no", ["--nodes"]),
+        ("klamm cluster start --nod", ["--nodes"]),
         ("klamm-cluster run --port ", []),
         ("klamm help con", None),
         ("klamm completion f", ["fish"]),

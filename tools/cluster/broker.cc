@@ -28,6 +28,7 @@ constexpr Option kBrokerOptions[] = {
     {"cluster-id", Takes::Value, "ID",
      "Format empty data directories for this cluster; all its nodes need the same id."},
     {"from-env", Takes::Nothing, "", "Read KAFKA_* variables and CLUSTER_ID, as the apache/kafka image does."},
+    {"no-shortcuts", Takes::Nothing, "", "Make clients wait and retry where they would on Apache Kafka."},
     {"log-requests", Takes::Nothing, "", "Log each request to standard error."},
     {"metrics-port", Takes::Value, "N", "Serve /metrics for Prometheus; 0 picks a free port."},
     {"metrics-listen", Takes::Value, "HOST", "Address for --metrics-port, instead of 127.0.0.1."},
