@@ -112,7 +112,7 @@ class _Fixtures:
 
 
 def _use_existing(servers: str, nodes: int = 1, shortcuts: bool = True, **settings: object) -> Iterator[Kit]:
-    """Runs a test that asks for no shortcuts too, since Apache Kafka has none."""
+    """`shortcuts=False` does not skip the test, because Apache Kafka has no shortcuts."""
     if any(settings.values()):
         pytest.skip(f"cannot apply {', '.join(settings)} with --klamm-bootstrap")
     kit = _ExistingCluster(servers)

@@ -303,7 +303,7 @@ class _Tool:
         self._owner = os.getpid()
         self._final_log = ""
         self.description: dict[str, Any] = {}
-        self.log: IO[bytes] = tempfile.TemporaryFile("a+b", buffering=0)  # its stderr, until it names the nodes' log
+        self.log: IO[bytes] = tempfile.TemporaryFile("a+b", buffering=0)  # its stderr; later, the log of the nodes
         self._process = subprocess.Popen(
             [KLAMM, "cluster", "start", "--json", "--stop-on-eof", f"--parent={self._owner}", *options],
             stdin=subprocess.PIPE,
