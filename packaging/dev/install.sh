@@ -211,7 +211,7 @@ missing_names() { awk -F '\t' -v kind="$2" '$1 == kind { printf "%s%s", n++ ? ",
 # configure_or_install PRESET COMPILER: CMake decides what is missing. That comes from the system's package manager where ./dev may
 # use it, and otherwise from conda-forge. An optional library alone is no reason for the latter.
 configure_or_install() {
-  local tree=build/$1 details=docs/guide/install.md
+  local tree=build/$1 details=docs/guide/building.md
   if run_cmake "$1" && [ ! -s "$tree/missing.txt" ]; then return; fi
   if [ "$toolchain" = system ] && install_build_packages "$2"; then run_cmake "$1" || true; fi
   if [[ -n $(missing_names "$tree" required) && $toolchain == system && -z ${KLAMM_ENV:-} && $(uname) == Linux ]]; then

@@ -51,7 +51,8 @@ def problems_of(page):
         target = page.parent / link if link else page
         if not target.exists() or (anchor and anchor not in anchors_of(target)):
             yield f"the link to {link}#{anchor} is broken"
-    if page.relative_to(ROOT).parts[0] not in (*PRODUCT, "ARCHITECTURE.md", "CONTRIBUTING.md"):
+    for_contributors = (*PRODUCT, "ARCHITECTURE.md", "CONTRIBUTING.md", "docs/contributing")
+    if not any(page.is_relative_to(ROOT / place) for place in for_contributors):
         return
     for quoted in re.findall(r"`([^`\n]+)`", prose):
         if NOT_IN_TREE.search(quoted):

@@ -9,7 +9,8 @@ usage: ./dev docs [site [--preset NAME] | screenshots]
 Regenerates docs/config from the code.
 
   site         build the documentation site in build/site, from the debug tree
-               or that of --preset
+               or that of --preset. A first run also compiles that tree, and
+               can take over ten minutes.
   screenshots  take the guide's screenshots of the web console
 
 example: ./dev docs site
@@ -26,7 +27,7 @@ main() {
       take_preset "$@"
       provide sphinx
       build "${preset:=debug}" programs klamm-python
-      say "building the site, which takes about a minute"
+      say "building the site"
       exec build/peers/sphinx/bin/python3 docs/site/build.py "build/$preset" build/site ;;
     screenshots)
       provide chromium fonts

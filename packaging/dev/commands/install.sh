@@ -31,7 +31,7 @@ main() {
   local prefix
   prefix=$(absolute_path "${words[0]}")
   if ! mkdir -p "$prefix" || [ ! -w "$prefix" ]; then
-    die "cannot write to '$prefix'; choose a folder of your own, or see docs/guide/install.md#from-source"
+    die "cannot write to '$prefix'; choose a folder of your own, or see docs/guide/building.md"
   fi
   build "$preset" installed
   rm -f "build/$preset/install_manifest.txt"  # root owns it after a sudo cmake --install
