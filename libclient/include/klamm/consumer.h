@@ -55,9 +55,10 @@ struct ConsumerOptions {
 /// your calls to the consumer. A consumer that does not poll for max.poll.interval.ms
 /// leaves its group.
 ///
-/// Besides the exceptions listed for each method, calls throw WakeupException after wakeup() and TimeoutException on
-/// timeout. They throw IllegalStateException if the consumer is closed, moved from or in the wrong state. A call
-/// without an explicit timeout blocks for up to default.api.timeout.ms.
+/// Besides the exceptions listed for each method, blocking calls throw WakeupException after wakeup() and
+/// TimeoutException on timeout. Calls throw IllegalStateException if the consumer is closed, moved from or in the wrong
+/// state. A call without an explicit timeout blocks for up to default.api.timeout.ms. Millis::max() means no limit, and
+/// a negative timeout throws IllegalArgumentException.
 ///
 /// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call metrics()
 /// and wakeup(). Only wakeup() is safe in a signal handler:
@@ -127,6 +128,9 @@ class Consumer {
   /// A deserializer that asks a schema registry can block past `timeout`, but wakeup() and `stop` interrupt it. Its
   /// RegistryUnavailableException or RegistryAccessException keeps its type (see AtRecord). The record may be good, so
   /// poll again instead of seeking.
+  ///
+  /// This is a cancellation point for pthread_cancel(), so do not call it from a noexcept function on a thread that may
+  /// be cancelled. Listeners, callbacks and deserializers run with cancellation disabled.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
     detail::cancellationPoint();
     return pollWith(timeout, {.stop = std::move(stop)});
@@ -199,7 +203,7 @@ class Consumer {
   /// Stops poll() from returning records from these partitions until resume(). Keeps records already fetched.
   void pause(const TopicPartitions& partitions);
 
-  /// Resumes paused partitions.
+  /// Resumes paused partitions. Wait for records before you pause them again: one poll(0ms) may not start their fetch.
   void resume(const TopicPartitions& partitions);
 
   /// Returns the paused partitions.
@@ -222,8 +226,9 @@ class Consumer {
   /// Makes the next poll() start a rebalance. With group.protocol=consumer, it only logs a warning, as in Java.
   void enforceRebalance(std::string reason = {});
 
-  /// Interrupts the current blocking call, or the next one, with WakeupException. An interrupted commitSync() still
-  /// makes one attempt, and close() waits for it.
+  /// Interrupts the current blocking call, or the next one, with WakeupException. These calls are poll(), commitSync(),
+  /// the lookups of offsets and topics, and a position() that has to wait. close() is never interrupted. An interrupted
+  /// commitSync() still makes one attempt, and close() waits for it.
   void wakeup() noexcept;
 
   /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`,

@@ -53,7 +53,8 @@ class [[nodiscard]] KLAMM_EXPORT Error {
   [[nodiscard]] bool abortable() const noexcept {
     return code_ == ErrorCode::TransactionAbortable || code_ == ErrorCode::CommitFailed;
   }
-  /// Returns true if the client is no longer usable and must be closed.
+  /// Returns true if retrying will not help by itself, as for a fenced producer. Close the client and find the cause.
+  /// After a failed TLS handshake or login you may keep the client instead: it connects once the server accepts it.
   [[nodiscard]] bool fatal() const noexcept;
   /// Returns a copy for which fatal() is true.
   [[nodiscard]] Error asFatal() const;

@@ -48,9 +48,12 @@ struct ProducerOptions {
 ///
 /// send() copies the record into its partition's open batch and returns. The producer sends the batch when it reaches
 /// batch.size or after linger.ms. If batch.size is not set, a batch may grow while it waits. The producer retries
-/// transient failures until delivery.timeout.ms expires. With idempotence (the default), retries by this producer
-/// never duplicate or reorder records. Unsent and unacknowledged batches use at most buffer.memory. When that is full,
-/// send() blocks for up to max.block.ms.
+/// transient failures until delivery.timeout.ms expires. Idempotence (the default) keeps those retries from duplicating
+/// or reordering records. As in Java, it has gaps: after a record has expired, and if a broker has forgotten the
+/// producer or its recent batches. See "Limits" in the producer guide.
+///
+/// Unsent and unacknowledged batches use at most buffer.memory. When that is full, send() blocks for up to
+/// max.block.ms.
 ///
 /// Callbacks for a partition's successful records run in send order. A failure is reported as soon as it is known, so
 /// its callback may run before the callbacks of earlier records.
@@ -86,6 +89,9 @@ class Producer {
   /// the record is too large, the callback runs immediately on this thread. Such errors include RequestTimedOut,
   /// BufferExhausted, MessageTooLarge, TopicAuthorizationFailed and InvalidTopicException. A callback that sends the
   /// record again therefore recurses, as in Java, and must limit its attempts.
+  ///
+  /// A callback cannot wait for metadata, so its record fails if the producer has never looked up the topic. Call
+  /// partitionsFor() beforehand. If the topic was only idle, the record is queued as with sendOrQueue().
   ///
   /// Throws IllegalStateException after close(), and IllegalArgumentException for a negative partition or timestamp.
   /// Exceptions from a Serializer propagate to the caller.

@@ -59,7 +59,10 @@ struct OffsetAndTimestamp {
 ///
 /// The key and the value are a std::optional, or for text an OptionalText, which also takes nullptr. Views must stay
 /// valid only until send() returns, because send() encodes the record. `timestamp` is in milliseconds since the Unix
-/// epoch and defaults to the current time. Threading: value type.
+/// epoch and defaults to the current time.
+///
+/// A named record does not own a key or value of a view type, and a named array of headers does not own their text. Do
+/// not fill them from temporary strings. Threading: value type.
 template <class K, class V>
 struct ProducerRecord {
   TopicName topic = {};
