@@ -132,7 +132,8 @@ KLAMM_API const char* klamm_error_message(const klamm_error_t* error);
 KLAMM_API int32_t klamm_error_is_retriable(const klamm_error_t* error);
 /* Returns 1 if the transaction must be aborted. The producer remains usable. */
 KLAMM_API int32_t klamm_error_is_abortable(const klamm_error_t* error);
-/* Returns 1 if the client is no longer usable and should be freed. */
+/* Returns 1 if retrying will not help by itself. Free the client. After a failed TLS handshake or login you may keep it
+ * instead: it connects once the server accepts it. */
 KLAMM_API int32_t klamm_error_is_fatal(const klamm_error_t* error);
 /* Returns what a program needs to recover, or NULL. The list is valid as long as the error.
  * - KLAMM_OFFSET_OUT_OF_RANGE and KLAMM_NO_OFFSET_FOR_PARTITION from a consumer: the partitions that need a seek, each

@@ -50,7 +50,7 @@ class KafkaError(Exception):
     abortable: bool = False
     """Whether the transaction must be aborted. The producer remains usable."""
     fatal: bool = False
-    """Whether the client is no longer usable, and should be closed."""
+    """Whether retrying will not help by itself. Close the client, unless only a TLS handshake or login has failed."""
     results: Mapping[Any, Any] = {}
     """For an admin call on several items: the result of each item that succeeded."""
     errors: Mapping[Any, "KafkaError"] = {}
