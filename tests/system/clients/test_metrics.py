@@ -16,8 +16,9 @@ from klammtest.run import BIN, ROOT, run, wait_until
 from klammtest.transactional import Peer
 from klammtest.web import http_request, read_url
 
-GUIDE = (ROOT / "docs/guide/production.md").read_text()
-RULES = re.search(r"^```yaml.*\n(groups:\n(?:.*\n)+?)```", GUIDE, re.M)[1]
+PRODUCTION = (ROOT / "docs/guide/production.md").read_text()
+RULES = re.search(r"^```yaml.*\n(groups:\n(?:.*\n)+?)```", PRODUCTION, re.M)[1]
+TABLE = re.search(r"\n## Clients\n(.*?)\n## ", (ROOT / "docs/guide/metrics.md").read_text(), re.S)[1]
 CONSUMER = "isolation.level=read_committed auto.offset.reset=earliest enable.auto.commit=false max.poll.records=10"
 PARTITION = "client-id=c,partition=0,topic=in.put"
 FETCHING, MEMBER = "consumer-fetch-manager-metrics", "consumer-coordinator-metrics"
@@ -70,7 +71,7 @@ def parse(words):
 def documented_names():
     """Returns the (group, name) pairs of the guide's table. A row without a group continues the previous one."""
     pairs, groups = set(), []
-    for first, second in re.findall(r"^\|(.*?)\|(.*?)\|", re.search(r"\n## Metrics\n(.*?)\n## ", GUIDE, re.S)[1], re.M):
+    for first, second in re.findall(r"^\|(.*?)\|(.*?)\|", TABLE, re.M):
         groups = re.findall("`(.*?)`", first) or groups
         for name in re.findall("`(.*?)`", second):
             names = [name[:-1] + "avg", name[:-1] + "max"] if name.endswith("*") else [name]
