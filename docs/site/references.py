@@ -91,7 +91,7 @@ def pytest_plugin(tree):
         printed = output_of(sys.executable, "-Bm", "pytest", *plugins, option, ".", cwd=tree / "python")
         found = textwrap.dedent(re.search(pattern, printed, re.M)[1]).replace("): ", ")\n    ")
         text += f"\n## {title}\n\n```text\n{found}```\n"
-    return f"pytest finds the fixture `kafka` by itself. See [the guide](/docs/guide/testing.md#with-pytest).\n{text}"
+    return f"pytest finds the fixture `kafka` by itself. See [the guide](/docs/guide/pytest.md).\n{text}"
 
 
 def python_module(name, path):

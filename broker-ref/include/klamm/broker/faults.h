@@ -65,7 +65,9 @@ struct RecordedRequest {
 /// Injects faults into a cluster. Each call returns when its fault is in effect.
 ///
 /// Link, disk and request faults last until they are healed, even if the node restarts. APIs have Kafka's names, such
-/// as "Produce" and "OffsetCommit". If several faults match a request, the oldest one applies.
+/// as "Produce" and "OffsetCommit". If several faults match a request, the oldest one applies. Up to 64 request
+/// faults can be active, and each node holds up to 1,024 requests. A fault for "ShareAcknowledge" also matches a
+/// ShareFetch that carries acknowledgements.
 ///
 /// A call throws IllegalArgumentException for a bad argument, TimeoutException if a wait expires, and another
 /// KafkaException if the state of the cluster does not allow it.
@@ -110,7 +112,7 @@ class KLAMM_EXPORT Faults {
   /// once.
   void dropConnections(const ConnectionFilter& filter = {});
 
-  /// Makes every write and sync of a node take `time` longer.
+  /// Makes every write and sync of a node take `time` longer. The whole node stalls while it appends.
   void slowDisk(int node, std::chrono::milliseconds time);
   /// Fails every write of a node with "No space left on device". Reads still work. In a cluster of several nodes,
   /// the node shuts down at the next metadata change. A failed write to a replicated partition can trigger such a
@@ -139,10 +141,12 @@ class KLAMM_EXPORT Faults {
                      std::chrono::milliseconds timeout = kTimeout);
   /// Makes the records, producer ids, committed offsets and transactions that exist now older by `time`. Blocks until
   /// the running nodes have expired, aborted and compacted what is due. Clocks and sessions do not move. With a zero
-  /// `time`, only waits for the markers of the transactions that are ending. See docs/guide/time.md.
+  /// `time`, only waits for the markers of the transactions that are ending. A cluster allows 4,096 jumps. See
+  /// docs/guide/time.md.
   void advance(std::chrono::milliseconds time, std::chrono::milliseconds timeout = kTimeout);
 
-  /// Responds to the next requests of an API with `error`, without applying them.
+  /// Responds to the next requests of an API with `error`, without applying them. If the response has no place for an
+  /// error, as with acks=0, closes the connection.
   void failRequests(std::string_view api, ErrorCode error, const RequestFilter& filter = {});
   /// Applies the next requests of an API, then responds with `error`.
   void failResponses(std::string_view api, ErrorCode error, const RequestFilter& filter = {});

@@ -77,6 +77,10 @@ struct ExploreReport {
 /// Blocks until the last run has ended, and calls the functions on this thread. A function cannot be killed, so crashes
 /// of the program need `klamm explore`. Throws InvalidConfigurationException for a bad option, and the exceptions of
 /// Embedded::start(). Java's clients have no counterpart.
+///
+/// ExploreReport::json has `result` ("passed", "failed" or "unexplored"), `runs`, `failed`, `unreached`, `untried`,
+/// `notes`, `error` and `findings`. A finding has `fault`, `summary`, `failure`, `output`, `timeline`, `hint`,
+/// `replay`, `failures`, `attempts` and `similar`.
 [[nodiscard]] KLAMM_EXPORT ExploreReport explore(const ExploreOptions& options);
 
 }  // namespace klamm::broker
