@@ -1,4 +1,4 @@
-// Writes the tables of docs/config, and that of librdkafka's keys, from the definitions that the programs read.
+// Writes the tables of docs/config from the definitions that the programs read.
 //
 //     klamm-config-tables DIRECTORY            writes them
 //     klamm-config-tables --check DIRECTORY    lists outdated tables and exits with 1 if there are any
@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -180,22 +179,30 @@ std::string notesText(const client::ForeignKey& key) {
   return fmt::format("{}", fmt::join(notes, "; "));
 }
 
-/// Replaces the table of keys in the guide, or appends it if it is missing.
-std::string withLibrdkafkaTable(std::string guide) {
-  std::string table = head({"librdkafka's key", "in Klamm", "harmless values", "notes"});
-  const std::size_t start = std::min(guide.find(table), guide.size());
+std::string librdkafkaPage() {
+  std::string text =
+      page("The keys of librdkafka",
+           "This table says what Klamm does with each key of librdkafka. A key that it omits is "
+           "[Java's key](README.md) too, with\n"
+           "Java's default and range. To port a program, start with "
+           "[Coming from librdkafka](../guide/from-librdkafka.md).\n\n"
+           "- If a key *sets* Java's key and you give both, Java's takes precedence. So one file can serve both "
+           "libraries.\n"
+           "- An *alias* must agree with its key. So must two of librdkafka's names for one setting.\n"
+           "- A *refused* key makes the client's constructor fail, and an *ignored* key is logged as a warning.\n"
+           "- A *harmless* value asks for what Klamm does anyway, and gets neither an error nor a warning.",
+           "foreign_keys.h") +
+      head({"librdkafka's key", "in Klamm", "harmless values", "notes"});
   for (const client::ForeignKey& key : client::foreignKeys()) {
     if (key.action == client::KeyAction::Obsolete) continue;
     std::string harmless;
     if (!key.redundant.empty()) harmless = key.redundant == "*" ? "all" : codeList(key.redundant);
-    table += row({codeList(key.names), actionText(key), harmless, notesText(key)});
+    text += row({codeList(key.names), actionText(key), harmless, notesText(key)});
   }
-  const std::size_t end = std::min(guide.find("\n\n", start), guide.size());
-  return guide.replace(start, end + 1 - start, table);
+  return text;
 }
 
-std::map<std::string, std::string> allPages(const std::filesystem::path& directory) {
-  const std::string guide = "../guide/from-librdkafka.md";
+std::map<std::string, std::string> allPages() {
   const std::string how =
       "Klamm accepts the keys of Kafka 4.4's {}. Set them in a `klamm::Config` or load them from a `.properties` "
       "file.\n"
@@ -207,7 +214,7 @@ std::map<std::string, std::string> allPages(const std::filesystem::path& directo
           {"broker.md", brokerPage()},
           {"topic.md", topicPage()},
           {"group.md", groupPage()},
-          {guide, withLibrdkafkaTable(readFile(directory / guide).value())}};
+          {"librdkafka.md", librdkafkaPage()}};
 }
 
 }  // namespace
@@ -220,7 +227,7 @@ int main(int argc, char** argv) {
   }
   const std::filesystem::path directory = arguments.back();
   int differences = 0;
-  for (const auto& [name, text] : allPages(directory)) {
+  for (const auto& [name, text] : allPages()) {
     if (arguments.front() != "--check") {
       std::ofstream(directory / name, std::ios::binary) << text;
     } else if (klamm::readFile(directory / name) != text) {

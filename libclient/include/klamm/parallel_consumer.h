@@ -35,7 +35,8 @@ namespace klamm {
 /// starts while the member's session may have expired, because another member may then have its partitions.
 ///
 /// The configuration needs group.id. Offsets are committed every auto.commit.interval.ms, which defaults to 1 s here.
-/// A slow handler does not count towards max.poll.interval.ms. Producer keys apply to retries and dead letters.
+/// A slow handler does not count towards max.poll.interval.ms, and max.poll.records defaults to 10,000. Producer keys
+/// apply to retries and dead letters.
 ///
 /// Threading: thread-safe. Do not destroy or move the consumer while a call is running.
 template <class K, class V>

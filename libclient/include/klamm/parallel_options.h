@@ -40,7 +40,9 @@ struct ParallelOptions {
   int threads = 0;
 
   /// Maximum memory for unfinished records, including about 300 bytes of bookkeeping for each. The partitions get equal
-  /// shares, and each may always hold one record. Fetched batches that wait for a share use what is left.
+  /// shares, and each may always hold one record. Fetched batches that wait for a share use what is left. Fetches
+  /// take up to four times fetch.max.bytes more, and twice that setting per broker. Here it defaults to a sixteenth of
+  /// this size, between 1 and 4 MiB.
   std::int64_t maxBufferedBytes = std::int64_t{64} << 20;
   /// How many records of a partition may be read past its committed offset. A crash repeats at most that many.
   std::int64_t maxUncommittedRecords = 100'000;
@@ -48,10 +50,15 @@ struct ParallelOptions {
   RetryPolicy retry = {};
   /// After the retries in memory, a record gets one more attempt after each of these delays. It waits in the topic
   /// TOPIC.GROUP.retry-MILLISECONDS, while later records pass it. Requires Ordering::None and distinct delays.
+  /// A retry topic that run() creates keeps records for its delay plus 7 days. They have Spring Kafka's retry headers.
   std::vector<Millis> retryTopics = {};
 
   /// Receives the records that have failed their last attempt, were rejected or cannot be deserialized. They keep their
   /// key, value and headers, and gain Kafka's __dlq.errors.* headers (KIP-1191). If it is empty, run() throws instead.
+  ///
+  /// If run() creates this topic or a retry topic, it copies the source's replication factor, and its
+  /// min.insync.replicas if DescribeConfigs is allowed. It sets max.message.bytes to 32 MiB. A topic that you create
+  /// yourself must hold one uncompressed record and 3 KB of headers.
   std::string deadLetterTopic = {};
   /// Also adds Spring Kafka's kafka_dlt-* headers to dead letters.
   bool springHeaders = false;
@@ -67,7 +74,9 @@ struct ParallelOptions {
 
   /// With group.protocol=consumer, the group's consumer.session.timeout.ms, which the broker does not tell its clients.
   /// No handler starts if the coordinator has confirmed no heartbeat for this long. Classic groups use
-  /// session.timeout.ms instead.
+  /// session.timeout.ms instead. Set it to max.poll.interval.ms if that is lower, because a rebalance can remove a
+  /// silent member after that time. A classic member does so by itself, so keep heartbeat.interval.ms below a third
+  /// of it.
   Millis sessionTimeout = std::chrono::seconds(45);
 
   /// A built-in type or one with a Codec needs no deserializer. These are called from all handler threads at once.

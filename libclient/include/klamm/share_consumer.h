@@ -128,7 +128,9 @@ class ShareConsumer {
   /// Returns how long the broker locks the records that poll() last returned, or std::nullopt before the first ones.
   [[nodiscard]] std::optional<Millis> acquisitionLockTimeoutMs() const;
 
-  /// Returns the consumer's metrics, under Kafka's names. Any thread may call it, also after close().
+  /// Returns the consumer's metrics, under Kafka's names. Any thread may call it, also after close(). They include
+  /// acknowledgements-send-total, acknowledgements-error-total, heartbeat-total, rebalance-total and
+  /// last-poll-seconds-ago, and a Consumer's fetch and connection metrics without lag and lead.
   [[nodiscard]] Metrics metrics() const;
 
   /// Interrupts the current poll() or commitSync(), or the next one, with WakeupException.

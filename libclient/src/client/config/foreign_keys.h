@@ -1,6 +1,6 @@
 #pragma once
 // The table that decides what happens to each key of librdkafka and of old Kafka clients. A key that means the same in
-// Java has no row. `./dev docs` writes the rows into docs/guide/from-librdkafka.md.
+// Java has no row. `./dev docs` writes the rows into docs/config/librdkafka.md.
 
 #include <klamm/config.h>
 
