@@ -699,7 +699,11 @@ class Producer(
     partitioner: returns the partition for (topic, key as bytes or None, number of partitions), unless send() names one.
     oauth_bearer_token_callback: returns tokens for OAUTHBEARER, on a separate thread.
 
-    In a forked child it reconnects, and leaves earlier records to the parent.
+    A delivery callback may send, unless it runs during a close or a commit: call flush() before those.
+    In a forked child it reconnects, and leaves earlier records to the parent. A transactional one raises there.
+    If it is left open, it is flushed for up to 10 seconds at exit or when it is garbage-collected. That happens before
+    logging.shutdown(), so call atexit.register(handler.flush) if a logging handler buffers lines for Kafka.
+
     Raises ConfigError for invalid settings. Its methods raise ClosedError after close().
     """
 

@@ -162,6 +162,9 @@ def consume_transform_produce(
     returns for a WakeupError. If the outcome of a commit is unknown, it closes the consumer; a new one resumes at the
     right offset.
 
+    A bad record ends the loop. To handle it in `transform`, let your deserializer return a placeholder instead.
+    A serializer that waits for its schema longer than max.block.ms also ends it.
+
     Java has no counterpart. Raises ConfigError unless the consumer has enable.auto.commit=false and
     isolation.level=read_committed. Also raises the errors of poll(), and that of the last attempt.
     """

@@ -85,6 +85,7 @@ class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
         timestamp: in milliseconds since the Unix epoch. The default is now.
 
         If the record fails, flush() or close() raises its error, unless you have awaited or read the future's result.
+        asyncio.gather() reads all results, even those that it does not raise.
         Cancellation never withdraws a queued record.
 
         Raises KafkaTimeoutError after waiting max.block.ms for metadata, schemas or buffer space, and the exceptions of
@@ -148,6 +149,10 @@ class Consumer(ConsumerBase[K, V], AsyncClient[ConsumerBackend]):
     """Reads records, like Java's KafkaConsumer. It has the arguments, errors and rule for commits of klamm.Consumer.
 
     One task at a time may poll or iterate, while others make other calls. A cancelled poll takes no records.
+
+    commit() and the normal end of the `with` block finish the last record, even if another task is still handling it.
+    So put the block in the task that reads. Listeners may be coroutines. A poll waits for them, so do not poll while
+    you hold a lock that they need. A cancelled poll waits for up to 10 seconds, and the listener then continues.
     """
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:

@@ -31,6 +31,13 @@ class AvroSerializer(SchemaSerializer):
     to_dict: takes a value and its SerializationContext, and returns what to write instead.
     config: replaces serializer keys of the registry's configuration.
 
+    Logical types are datetime, date, time, timedelta, Decimal and UUID; an int is written unchanged. An absent field
+    gets its default, or else null if its type allows that. A field that the schema lacks is refused, unless computed.
+
+    In a union, a class goes to the record of its name, without regard to case and punctuation, or of its Literal tag.
+    A dict goes to the record with exactly its keys, or else to the only one that it fits. To choose a record yourself,
+    pass a tuple such as ("shop.Paid", value).
+
     The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and ConfigError.
     """
 
@@ -67,6 +74,10 @@ class AvroDeserializer(SchemaDeserializer[_T]):
     schema: the reader's schema, to which each value is converted. By default, values have their writer's schema.
     into: a dataclass, a pydantic model, or a union of those with the records' names. By default, records are dicts.
     from_dict: instead of `into`, takes a dict and its SerializationContext, and returns the value.
+
+    A logical type stays an int, str or bytes if your class asks for that, or if Python cannot hold the value. Annotate
+    a timestamp in nanoseconds as int. A record is bad if it nests more than 100 levels, or has more than 65,536 values
+    plus four for each byte.
 
     The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and TypeError if `into` has an
     unsupported annotation. That is a SchemaMismatchError if `into` cannot hold the records of `schema`.

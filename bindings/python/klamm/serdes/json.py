@@ -93,6 +93,12 @@ class JsonSerializer(SchemaSerializer):
     to_dict: takes a value and its SerializationContext, and returns what to write instead.
     config: replaces serializer keys of the registry's configuration.
 
+    pydantic decides how its models are written, so a SecretStr becomes asterisks. In a dict or a dataclass, a Decimal,
+    a UUID and a time become strings, and NaN and infinity are refused.
+
+    The validator is jsonschema-rs. It never reads a URL or a file, but does not limit the time or memory that a schema
+    takes. Unlike that of C++, it accepts unevaluated*, dynamic references, lookaround and backreferences.
+
     The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and ConfigError.
     """
 

@@ -36,7 +36,10 @@ struct JsonFormat {
 /// Blocks only to fetch the schema's references.
 ///
 /// With json.fail.invalid.schema=true, the serializer refuses a value that does not match, and names the field. It
-/// knows drafts 4 to 2020-12, and does not check "format". docs/guide/schemas.md lists what it refuses to validate.
+/// knows drafts 4 to 2020-12, by default 7, and does not check "format". It cannot validate against a schema with:
+/// - unevaluatedProperties, unevaluatedItems, $dynamicRef, $recursiveRef, or a keyword of another draft.
+/// - A $ref to a URL that is not one of the schema's references. Klamm never downloads one.
+/// - A pattern that RE2 cannot run, such as lookahead or a backreference, or with syntax that ECMA-262 lacks.
 ///
 /// Throws IllegalArgumentException if the schema is not JSON, or if validation is on and cannot use the schema. Throws
 /// ConfigException for an invalid setting.

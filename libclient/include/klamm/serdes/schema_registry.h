@@ -48,7 +48,8 @@ class KLAMM_EXPORT SchemaRegistryException : public SerializationException {
 /// wrong or the registry says that its schema does not exist. Otherwise poll() throws one of the last two exceptions
 /// below and keeps the position. A failure is repeated for up to 5 s without a request, after a pause of 20 ms each
 /// time, so you may poll again at once. Consumer::wakeup() ends the wait within about 20 ms, and affects no other
-/// consumer.
+/// consumer. To read the other partitions during an outage, catch AtRecord<RegistryUnavailableException> and pause its
+/// topicPartition() for a while.
 ///
 /// The methods below always ask the registry, and block for at most schema.registry.timeout.ms. They throw:
 /// - SchemaRegistryException if the registry refuses the request.

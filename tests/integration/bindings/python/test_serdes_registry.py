@@ -121,7 +121,7 @@ class Scenario:
     failures: the row runs once for each of these responses, which all requests after "http" get.
     sent, body: some headers and the body of the last request.
     error, message: the expected error, and a pattern for its text. No text may contain the secret hunter2.
-    cpp, python: the columns that differ in that language. docs/guide/python-schemas.md explains why.
+    cpp, python: the columns that differ in that language.
     """
 
     def __init__(self, server, failure):
