@@ -1,11 +1,11 @@
-# Every code block of README.md, the tutorial and docs/guide is compiled and run; pages.py describes the rules.
+# Every code block of README.md, the tutorials and docs/guide is compiled and run; pages.py describes the rules.
 if(NOT (KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS))
   return()
 endif()
 
 set(pages ${CMAKE_CURRENT_SOURCE_DIR})
 set(sources ${CMAKE_CURRENT_BINARY_DIR}/sources)
-file(GLOB guides CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/*.md ${PROJECT_SOURCE_DIR}/docs/tutorial.md)
+file(GLOB guides CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/*.md ${PROJECT_SOURCE_DIR}/docs/tutorial*.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md ${guides} ${pages}/extract.py ${pages}/pages.py)
 execute_process(COMMAND ${python} ${pages}/extract.py ${sources} COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND ${python} ${pages}/extract.py --list OUTPUT_VARIABLE listed COMMAND_ERROR_IS_FATAL ANY)
@@ -23,6 +23,7 @@ set(options_guide_examples example_programs NEEDS curl FEATURES SQLITE)
 set(options_guide_schemas evolving-schema FEATURES CURL)
 set(options_guide_tracing NEEDS otelpython FEATURES OPENTELEMETRY)
 set(options_guide_transactions exactly-once)
+set(options_guide_ci NEEDS curl franz kafkajs)
 set(options_guide_fixtures NEEDS kafka junit franz vitest)
 set(options_guide_explore-recipes NEEDS kafka junit franz kafkajs)
 
@@ -82,6 +83,8 @@ klamm_test(docs.site TIER full TARGETS programs klamm-python NEEDS sphinx chromi
 
 if(KLAMM_BUILD_EXAMPLES)
   klamm_test(docs.embedded-test TIER full TARGETS embedded-test COMMAND embedded-test)
+  klamm_test(docs.services TIER full TARGETS programs order-service klamm-python TIMEOUT 600
+             COMMAND ${CMAKE_COMMAND} -E env --modify PYTHONPATH=path_list_prepend:${CMAKE_BINARY_DIR}/python ${python} ${pages}/test_services.py)
   klamm_test(docs.librdkafka-test TIER quick FEATURES RDKAFKA TARGETS librdkafka-test COMMAND librdkafka-test)
   # CTest ignores the exit code of a test that has an expected output, so the shell prints it.
   klamm_test(docs.demo TIER full TARGETS klamm-demo

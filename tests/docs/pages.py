@@ -71,6 +71,7 @@ def pages():
     return [
         "README.md",
         "docs/tutorial.md",
+        "docs/tutorial-python.md",
         *(path.relative_to(ROOT).as_posix() for path in sorted((ROOT / "docs" / "guide").glob("*.md"))),
     ]
 

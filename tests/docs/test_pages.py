@@ -69,10 +69,14 @@ class Parsing(unittest.TestCase):
         for page in pages.pages():
             pages.blocks_of(page)
 
-    def test_the_librdkafka_page_shows_the_sources_of_its_example(self):
-        shown = {b.words[0]: b.code for b in pages.blocks_of("docs/guide/librdkafka-tests.md") if b.kind == "source"}
-        for name in "shop.h", "shop_test.cc":
-            self.assertEqual(shown[name], (pages.ROOT / "examples" / "librdkafka-test" / name).read_text())
+    def test_a_page_shows_the_sources_of_its_example(self):
+        for page, example, names in (
+            ("docs/tutorial.md", "order-service", ("billing.h", "main.cc")),
+            ("docs/guide/librdkafka-tests.md", "librdkafka-test", ("shop.h", "shop_test.cc")),
+        ):
+            shown = {block.words[0]: block.code for block in pages.blocks_of(page) if block.kind == "source"}
+            for name in names:
+                self.assertEqual(shown[name], (pages.ROOT / "examples" / example / name).read_text())
 
 
 if __name__ == "__main__":

@@ -119,10 +119,9 @@ def service_examples():
     )
     yield Case(
         "order-service",
-        "exec order-service $KLAMM_BOOTSTRAP orders >> out",
-        "cut -d' ' -f2,3 out | once_unless_repeated eval 'echo ann 2500; orders'"
-        "; records orders.billing.dlq | once_unless_repeated printf '%s\\n' 'bob oops' 'kim 0'",
-        "{ printf '%s\\n' 'ann 2500' 'bob oops'; orders; echo kim 0; } | fill 2",
+        "exec order-service $KLAMM_BOOTSTRAP",
+        "check_billing",
+        "printf '%s\\n' 'ann tea' 'bob water' 'kim juice' | fill 2; create 1 invoices",
         SERVICE,
     )
     folder = quoted(ROOT / "examples" / "fastapi-service")

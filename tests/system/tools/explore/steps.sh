@@ -61,6 +61,13 @@ check_shop() {
   order_ids orders.billing.dlq | once_unless_repeated echo '<2>'
 }
 
+# The tutorial's service promises the same. Each of its orders has a customer of its own.
+check_billing() {
+  { records invoices %k && records orders.billing.dlq %k; } | once_unless_repeated records orders %k
+  [[ $KLAMM_FAULT = 'reject-long Produce'* ]] && return
+  records orders.billing.dlq | once_unless_repeated echo 'bob water'
+}
+
 # Sends three lines to asio-server. Appends OFFSET LINE to the file `out` for each that the server calls stored.
 call_asio_server() {
   exec 4< <(exec asio-server "$KLAMM_BOOTSTRAP" orders 0)

@@ -1,0 +1,30 @@
+#pragma once
+#include <klamm/parallel_consumer.h>
+#include <klamm/producer.h>
+
+#include <map>
+#include <stop_token>
+#include <string>
+
+// Writes an invoice for each order, until `stop` is requested.
+inline void runBilling(std::stop_token stop, klamm::Config config) {
+  const std::map<std::string, int> prices = {{"tea", 250}, {"coffee", 300}, {"juice", 350}};
+  klamm::Producer<std::string, std::string> invoices(config);
+
+  config.set("group.id", "billing").set("auto.offset.reset", "earliest");
+  klamm::ParallelConsumer<std::string, std::string> orders(
+      config, {.concurrency = 64, .retry = {.attempts = 5}, .deadLetterTopic = "orders.billing.dlq"});
+
+  const auto bill = [&](const auto& order, klamm::Attempt& attempt) {
+    const auto price = prices.find(order.value.value_or(""));
+    if (price == prices.end()) {
+      attempt.reject("not on the menu");  // a retry would not help
+      return;
+    }
+    const auto id = std::to_string(order.partition) + "-" + std::to_string(order.offset);
+    const auto invoice = "order " + id + ": " + std::to_string(price->second) + " cents";
+    // Returning finishes the order, so wait until its invoice is stored.
+    invoices.send({.topic = "invoices", .key = order.key, .value = invoice}).get();
+  };
+  orders.run({"orders"}, bill, stop);
+}

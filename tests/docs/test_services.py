@@ -1,0 +1,109 @@
+#!/usr/bin/env python3
+"""Stops, kills and restarts the tutorials' services while orders arrive, and checks that no order is lost."""
+import concurrent.futures
+import contextlib
+import itertools
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from functools import partial
+
+import klamm
+import klamm.testing
+from klammtest.run import BIN
+
+import pages
+
+PARTITIONS = 6
+COMMIT_INTERVAL = 1  # ParallelConsumer's default, in seconds
+
+
+@contextlib.contextmanager
+def traffic(kafka):
+    """Sends about 500 orders a second. Yields a list, which has (drink, metadata) for each of them after the block."""
+    orders, is_over = [], threading.Event()
+
+    def report(drink, sent, error):
+        assert not error, error
+        orders.append((drink, sent))
+
+    def send():
+        with klamm.Producer(kafka.client_config()) as producer:
+            for number in itertools.count():
+                drink = f"water {number}" if number % 50 == 0 else "tea"
+                producer.send("orders", drink, key=f"customer {number % 40}", on_delivery=partial(report, drink))
+                if is_over.wait(0.002):
+                    return
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        sending = pool.submit(send)
+        try:
+            yield orders
+        finally:
+            is_over.set()
+            sending.result()
+
+
+class Services(unittest.TestCase):
+    def setUp(self):
+        self.kafka = self.enterContext(klamm.testing.Cluster(nodes=3))
+        self.kafka.create_topic("orders", PARTITIONS)
+        self.kafka.create_topic("invoices", PARTITIONS)
+
+    def test_the_cpp_service_loses_no_order(self):
+        self.check([BIN / "order-service"])
+
+    def test_the_python_service_loses_no_order(self):
+        (source,) = (block.code for block in pages.blocks_of("docs/tutorial-python.md") if "billing.py" in block.words)
+        self.check([sys.executable, "-c", source])
+
+    def check(self, command):
+        with traffic(self.kafka) as orders:
+            for _ in range(3):
+                self.terminate(self.start(command))
+            self.crash_with_unstored_invoices(self.start(command))
+            service = self.start(command)
+            self.kafka.kill(self.kafka.leader("invoices"))
+            self.await_more_invoices()
+            self.terminate(service)
+            service = self.start(command)
+
+        for partition, last in {sent.partition: sent.offset for _, sent in orders}.items():
+            self.kafka.await_committed("billing", "orders", partition, last + 1)
+        self.terminate(service)
+
+        expected = {f"order {sent.partition}-{sent.offset}: 250 cents" for drink, sent in orders if drink == "tea"}
+        invoices = [value.decode() for value in self.kafka.values("invoices")]
+        dead_letters = [value.decode() for value in self.kafka.values("orders.billing.dlq")]
+        self.assertEqual(set(invoices), expected)
+        self.assertEqual(set(dead_letters), {drink for drink, _ in orders if drink != "tea"})
+        print(f"{len(orders)} orders, none lost, {len(invoices) + len(dead_letters) - len(orders)} repeated")
+
+    def start(self, command):
+        service = self.enterContext(subprocess.Popen([*command, self.kafka.bootstrap_servers]))
+        self.addCleanup(service.kill)
+        self.await_more_invoices()
+        return service
+
+    def await_more_invoices(self):
+        self.kafka.values("invoices", at_least=len(self.kafka.values("invoices")) + 200)
+
+    def terminate(self, service):
+        service.terminate()
+        self.assertEqual(service.wait(60), 0)
+
+    def crash_with_unstored_invoices(self, service):
+        """A handler that returned before its invoice was stored would lose orders here."""
+        self.kafka.hold_requests("Produce", topic="invoices", count=1000)
+        self.kafka.await_held("Produce")
+        time.sleep(2 * COMMIT_INTERVAL)  # time for a wrong commit
+        service.kill()
+        service.wait()
+        self.kafka.drop_held("Produce")
+        self.kafka.expire_members("billing")
+
+
+if __name__ == "__main__":
+    unittest.main()
