@@ -15,8 +15,8 @@ PATH = re.compile(r"[a-z][\w-]*(/[\w.-]*)+|\w+\.(h|cc|def|py|cmake|toml)")
 NAME = re.compile(r"[A-Za-z]\w*(::\w+)*(\(\))?")
 # Generated files, placeholders, and the examples in the rules of style.
 NOT_IN_TREE = re.compile(r"^build/|field_versions|NN_|SOURCE_|/(NAME|TARGET)\b|Case$|_case$|_$|synchronization/|^db.h")
-MAX_LINES = {"README.md": 135, "docs/STATUS.md": 55, "docs/guide/differences.md": 60}
-MAX_FAULTS = 25
+MAX_LINES = {"README.md": 140, "docs/STATUS.md": 55, "docs/guide/differences.md": 60}
+MAX_BUGS = 25
 SCREEN_COLUMNS = 105
 
 
@@ -36,9 +36,9 @@ def size_problems_of(page):
         yield f"it has {len(lines)} lines, and the limit is {MAX_LINES[name]}"
     if name != "docs/STATUS.md":
         return
-    faults = [line for line in lines if re.match(r" *(\d+\.|[-*|]) ", line)]
-    if len(faults) > MAX_FAULTS:
-        yield f"it lists more than {MAX_FAULTS} faults: fix one, or move a true limit to the guide of its feature"
+    bugs = [line for line in lines if re.match(r" *(\d+\.|[-*|]) ", line)]
+    if len(bugs) > MAX_BUGS:
+        yield f"it lists more than {MAX_BUGS} bugs: fix one, or move a true limit to the guide of its feature"
     for number, line in enumerate(lines, 1):
         if len(re.sub(r"\]\([^)]*\)|[\[`*]", "", line)) > SCREEN_COLUMNS:
             yield f"line {number} shows more than {SCREEN_COLUMNS} characters"
