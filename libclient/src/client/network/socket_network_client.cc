@@ -37,7 +37,7 @@ bool canBeBroker(const Node& node) noexcept { return node.id >= 0 && isReachable
 
 net::Endpoint endpointIn(const Node& node) { return {node.host, static_cast<std::uint16_t>(node.port)}; }
 
-/// How long a timeout or refusal counts against a node. A lasting fault keeps renewing it.
+/// How long a timeout or refusal counts against a node. A lasting failure keeps renewing it.
 constexpr std::chrono::minutes kFailureMemory{1};
 
 /// The order in which nodes get the calls that any node can serve.

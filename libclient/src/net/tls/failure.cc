@@ -166,7 +166,7 @@ constexpr int kMaxNames = 6;
   return reason - SSL_AD_REASON_OFFSET;
 }
 
-/// These alerts report a problem at the peer, such as a shutdown, and no fault in our settings.
+/// These alerts report a problem at the peer, such as a shutdown, and no mistake in our settings.
 [[nodiscard]] bool isRetriableAlert(int alert) noexcept {
   return alert == SSL_AD_INTERNAL_ERROR || alert == SSL_AD_USER_CANCELLED;
 }
