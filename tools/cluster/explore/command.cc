@@ -245,7 +245,7 @@ int runExplorer(const Command& command, const Call& call) {
 
 extern const Command kExploreCommand = {
     .summary =
-        "Finds bugs in a program that uses Kafka: runs it once for each fault at each request.\n"
+        "Finds bugs in a program that uses Kafka: runs it once for each fault at each write or commit.\n"
         "Each run has a new cluster at KAFKA_BOOTSTRAP_SERVERS and an empty directory, KLAMM_RUN_DIR.\n"
         "KLAMM_FAULT names its fault. The exit code is 0 if nothing failed, 1 for findings, and 2 if\n"
         "nothing could be explored.",

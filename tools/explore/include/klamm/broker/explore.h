@@ -1,5 +1,5 @@
 #pragma once
-// Runs a test once for each fault at each of its requests. docs/guide/explore.md explains the faults and the report.
+// Runs a test once for each fault at each write or commit. docs/guide/explore.md explains the faults and the report.
 
 #include <klamm/detail/cxx20.h>
 
@@ -69,7 +69,7 @@ struct ExploreReport {
   std::vector<std::string> untried;   ///< what was not tried, line by line; after a pass, `text` shows it too
 };
 
-/// Runs a test twice without a fault, and then once for each fault at each request, each time on a new cluster.
+/// Runs a test twice without a fault, and then once for each fault at each write or commit. Each run has a new cluster.
 ///
 ///     const auto report = klamm::broker::explore({.setup = fill, .program = bill, .check = verify});
 ///     EXPECT_TRUE(report.passed) << report.text;
