@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/missing.txt "required\ta C++ compiler\tg++\n")  # stays if project() fails
 set(parent_version "${CMAKE_PROJECT_VERSION}")
-project(klamm VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "A native C++20 Kafka client suite and a compact Kafka broker")
+project(klamm VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "A native C++20 Kafka client suite and a compact Kafka broker")
 if(NOT PROJECT_IS_TOP_LEVEL AND parent_version STREQUAL "")  # project() gives our version to a parent that has none
   foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
     unset(CMAKE_PROJECT_VERSION${part} CACHE)

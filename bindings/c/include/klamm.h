@@ -112,7 +112,7 @@ enum { KLAMM_DEFAULT_TIMEOUT = -1 };
 
 /* The version of this header. */
 #define KLAMM_VERSION_MAJOR 0
-#define KLAMM_VERSION_MINOR 3
+#define KLAMM_VERSION_MINOR 4
 #define KLAMM_VERSION_PATCH 0
 /* The same as one number, for `#if`: 1.2.3 is 10203. */
 #define KLAMM_VERSION_NUMBER (KLAMM_VERSION_MAJOR * 10000 + KLAMM_VERSION_MINOR * 100 + KLAMM_VERSION_PATCH)

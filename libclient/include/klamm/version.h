@@ -9,7 +9,7 @@
 
 /// The version of these headers. The header of each client includes it.
 #define KLAMM_VERSION_MAJOR 0
-#define KLAMM_VERSION_MINOR 3
+#define KLAMM_VERSION_MINOR 4
 #define KLAMM_VERSION_PATCH 0
 /// The same as one number, for `#if`: 1.2.3 is 10203.
 #define KLAMM_VERSION_NUMBER (KLAMM_VERSION_MAJOR * 10000 + KLAMM_VERSION_MINOR * 100 + KLAMM_VERSION_PATCH)
