@@ -121,6 +121,14 @@ class PerfTest(SystemTest):
                 for name in ("fetch-latency-avg", "fetch-size-avg", "fetch-total"):
                     self.assertGreater(float(counted[group, name]), 0, name)
 
+    def test_the_consumer_leaves_the_group_of_its_settings_alone(self):
+        self.create_topic(self.broker, "served")
+        self.produce(run_tool, "served")
+        for who, tool in TOOLS.items():
+            with self.subTest(who):
+                self.consume(tool, "served", "--command-property", "group.id=service")
+                self.assertNotIn("service", lines(run_tool(self.broker.bootstrap, "consumer-groups", "--list")))
+
     def check_columns(self, columns):
         megabytes, megabytes_rate, records, records_rate, rebalance, fetch, _, fetch_rate = columns
         self.assertEqual(records, RECORDS)

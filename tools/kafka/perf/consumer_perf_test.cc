@@ -72,7 +72,8 @@ std::string columns(const ReadTotals& from, const ReadTotals& to) {
 PropertyMap perfConsumerProperties(const Arguments& arguments) {
   PropertyMap properties = readingPerfProperties(arguments, "perf-consumer-client");
   const auto number = std::chrono::system_clock::now().time_since_epoch().count() / 1000 % 100000;
-  mergeOption(properties, arguments, "group", "group.id", fmt::format("perf-consumer-{}", number));
+  // As in Kafka's tool, the settings do not choose the group. A service's file would make that service skip records.
+  properties["group.id"] = arguments.text("group").value_or(fmt::format("perf-consumer-{}", number));
   mergeOption(properties, arguments, "fetch-size", "max.partition.fetch.bytes", "");
   properties["auto.offset.reset"] = arguments.has("from-latest") ? "latest" : "earliest";
   return properties;

@@ -33,7 +33,7 @@ class SharePerfTest {
     if (threads < 1 || threads > kMaxThreads)
       throw UsageError(fmt::format("--threads must be from 1 to {}", kMaxThreads));
     PropertyMap properties = readingPerfProperties(arguments, "perf-share-consumer-client");
-    mergeOption(properties, arguments, "group", "group.id", "perf-share-consumer");
+    properties["group.id"] = arguments.text("group").value_or("perf-share-consumer");  // never a service's own group
     mergeOption(properties, arguments, "fetch-size", "fetch.max.bytes", "1048576");
     properties.try_emplace("check.crcs", "false");  // as in Kafka's tool
     const std::string clientId = properties.at("client.id");
