@@ -58,8 +58,8 @@ std::string overviewText(bool showsAll) {
     if (section == Section::Everyday) text += fmt::format("\nTry it:\n{}", kFirstSteps);
   }
   return text + (showsAll ? "\n" : "\nklamm help --all lists the other commands, and the rest of Kafka's tools.\n") +
-         "Kafka's tools have the options, output and exit codes of Kafka 4.4. They can also be run as klamm-topics,\n"
-         "kafka-topics, kafka-topics.sh and so on.\n";
+         "Kafka's tools have the options and output of Kafka 4.4. They can also be run as klamm-topics, kafka-topics,\n"
+         "kafka-topics.sh and so on.\n";
 }
 
 }  // namespace klamm::tools
