@@ -3,6 +3,7 @@
 #include <klamm/producer.h>
 
 #include <map>
+#include <sstream>
 #include <stop_token>
 #include <string>
 
@@ -13,16 +14,16 @@ inline void runBilling(std::stop_token stop, klamm::Config config) {
 
   config.set("group.id", "billing").set("auto.offset.reset", "earliest");
   klamm::ParallelConsumer<std::string, std::string> orders(
-      config, {.concurrency = 64, .retry = {.attempts = 5}, .deadLetterTopic = "orders.billing.dlq"});
+      config, {.concurrency = 64, .retry = {.attempts = 10}, .deadLetterTopic = "orders.billing.dlq"});
 
   const auto bill = [&](const auto& order, klamm::Attempt& attempt) {
-    const auto price = prices.find(order.value.value_or(""));
-    if (price == prices.end()) {
+    std::string id, drink;
+    std::istringstream(order.value.value_or("")) >> id >> drink;  // such as "17 tea"
+    if (!prices.contains(drink)) {
       attempt.reject("not on the menu");  // a retry would not help
       return;
     }
-    const auto id = std::to_string(order.partition) + "-" + std::to_string(order.offset);
-    const auto invoice = "order " + id + ": " + std::to_string(price->second) + " cents";
+    const auto invoice = "order " + id + ": " + std::to_string(prices.at(drink)) + " cents";
     // Returning finishes the order, so wait until its invoice is stored.
     invoices.send({.topic = "invoices", .key = order.key, .value = invoice}).get();
   };

@@ -22,18 +22,18 @@ COMMIT_INTERVAL = 1  # ParallelConsumer's default, in seconds
 
 @contextlib.contextmanager
 def traffic(kafka):
-    """Sends about 500 orders a second. Yields a list, which has (drink, metadata) for each of them after the block."""
+    """Sends about 500 orders a second. Yields a list, which has (order, metadata) for each of them after the block."""
     orders, is_over = [], threading.Event()
 
-    def report(drink, sent, error):
+    def report(order, sent, error):
         assert not error, error
-        orders.append((drink, sent))
+        orders.append((order, sent))
 
     def send():
         with klamm.Producer(kafka.client_config()) as producer:
             for number in itertools.count():
-                drink = f"water {number}" if number % 50 == 0 else "tea"
-                producer.send("orders", drink, key=f"customer {number % 40}", on_delivery=partial(report, drink))
+                order = f"{number} water" if number % 50 == 0 else f"{number} tea"
+                producer.send("orders", order, key=f"customer {number % 40}", on_delivery=partial(report, order))
                 if is_over.wait(0.002):
                     return
 
@@ -74,11 +74,11 @@ class Services(unittest.TestCase):
             self.kafka.await_committed("billing", "orders", partition, last + 1)
         self.terminate(service)
 
-        expected = {f"order {sent.partition}-{sent.offset}: 250 cents" for drink, sent in orders if drink == "tea"}
+        expected = {f"order {order.split()[0]}: 250 cents" for order, _ in orders if "tea" in order}
         invoices = [value.decode() for value in self.kafka.values("invoices")]
         dead_letters = [value.decode() for value in self.kafka.values("orders.billing.dlq")]
         self.assertEqual(set(invoices), expected)
-        self.assertEqual(set(dead_letters), {drink for drink, _ in orders if drink != "tea"})
+        self.assertEqual(set(dead_letters), {order for order, _ in orders if "water" in order})
         print(f"{len(orders)} orders, none lost, {len(invoices) + len(dead_letters) - len(orders)} repeated")
 
     def start(self, command):

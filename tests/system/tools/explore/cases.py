@@ -121,7 +121,7 @@ def service_examples():
         "order-service",
         "exec order-service $KLAMM_BOOTSTRAP",
         "check_billing",
-        "printf '%s\\n' 'ann tea' 'bob water' 'kim juice' | fill 2; create 1 invoices",
+        "printf '%s\\n' 'ann 1 tea' 'bob 2 water' 'kim 3 juice' | fill 2; create 1 invoices",
         SERVICE,
     )
     folder = quoted(ROOT / "examples" / "fastapi-service")

@@ -65,7 +65,7 @@ check_shop() {
 check_billing() {
   { records invoices %k && records orders.billing.dlq %k; } | once_unless_repeated records orders %k
   [[ $KLAMM_FAULT = 'reject-long Produce'* ]] && return
-  records orders.billing.dlq | once_unless_repeated echo 'bob water'
+  records orders.billing.dlq | once_unless_repeated echo 'bob 2 water'
 }
 
 # Sends three lines to asio-server. Appends OFFSET LINE to the file `out` for each that the server calls stored.
