@@ -1,6 +1,7 @@
 """The pytest fixture `kafka`, which gives each test its own klamm.testing.Cluster.
 
-pytest loads this plugin for every suite in the environment, so it must not take any name away from them.
+The marker @pytest.mark.kafka(nodes=3) takes the arguments of Cluster. The markers of a test, its class and its module
+are merged, and the closest wins. A fixture of your own that is named `kafka` takes precedence over this one.
 """
 import contextlib
 import inspect
@@ -50,6 +51,7 @@ def _has_kafka_fixture(plugin: object) -> bool:
 
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    # pytest loads this plugin for every suite in the environment, so it must not take the name from another plugin.
     if not any(map(_has_kafka_fixture, pluginmanager.get_plugins())):  # those that load later override ours
         pluginmanager.register(_Fixtures())
     parser.getgroup("klamm").addoption(
