@@ -470,15 +470,6 @@ TEST_F(CoordinatorDriverTest, ALaterWaiterMayTimeOutFirst) {
   EXPECT_EQ(results_.back(), "3");
 }
 
-TEST_F(CoordinatorDriverTest, NamesTheGroupThatItMayNotUse) {
-  std::string message;
-  finder_.find(CoordinatorType::Group, "billing", loop_.now() + std::chrono::seconds(30),
-               [&](const Result<NodeId>& found) { message = found.error().message(); });
-  loop_.runPosted();
-  network_.take<FindCoordinatorRequest>().respond(failed(ErrorCode::GroupAuthorizationFailed));
-  EXPECT_EQ(message, "group 'billing': not authorized for the group (GROUP_AUTHORIZATION_FAILED)");
-}
-
 TEST_F(CoordinatorDriverTest, GivesUpOnPermanentErrors) {
   find("g");
   network_.take<FindCoordinatorRequest>().respond(failed(ErrorCode::GroupAuthorizationFailed));

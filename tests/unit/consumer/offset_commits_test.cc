@@ -216,6 +216,15 @@ TEST(LostPartitions, ReturnNoRecordsOnceCoordinatorRejectsMember) {
   EXPECT_EQ(listener->lines.at(1), "lost t-0");
 }
 
+TEST(FailedCommits, NameAGroupThatTheConsumerMayNotSee) {
+  ConsumerFixture fixture(byHand());
+  fixture.coordinators.known_ = false;
+  fixture.coordinators.error_ = ErrorCode::GroupAuthorizationFailed;
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  EXPECT_EQ(fixture.backend->commitSync(at(1), {}).message(),
+            "group 'g': not authorized for the group (GROUP_AUTHORIZATION_FAILED)");
+}
+
 TEST(FailedCommits, AreLoggedWhenThereIsNoCallerToNotify) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;

@@ -187,11 +187,6 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
-
-  // Without the name, the user would not know which ACL to ask for.
-  if (error.code() == ErrorCode::GroupAuthorizationFailed ||
-      error.code() == ErrorCode::TransactionalIdAuthorizationFailed)
-    error = errorAbout(error, coordinatedName(key->type, key->name));
   for (Waiter& waiter : waiters) waiter.callback(fail(error));
 }
 

@@ -893,12 +893,16 @@ void ConsumerDriver::sendLeave(protocol::ConsumerGroupHeartbeatRequest request, 
 void ConsumerDriver::onCoordinatorChanged(const Status& status) {
   const TimePoint now = context_.clock.now();
   if (!status) {
-    context_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
-    membership_->onCoordinatorFailed(status.error(), now);
+    const std::string group = fmt::format("group '{}'", settings_.group.groupId);
+    context_.log.info("{}: {}", group, status.error().message());
+    // Without the group's name, the user would not know which ACL to ask for.
+    const bool isDenied = status.error().code() == ErrorCode::GroupAuthorizationFailed;
+    const Error error = isDenied ? client::errorAbout(status.error(), group) : status.error();
+    membership_->onCoordinatorFailed(error, now);
     dropLeave();
     // After a permanent error, such as a denied group, queued commits and lookups would only wait for their deadlines.
     // The null test is only a safeguard: a consumer without group.id never looks for a coordinator.
-    if (!status.error().retriable() && commits_) commits_->fail(status.error());
+    if (!error.retriable() && commits_) commits_->fail(error);
   }
   run();
 }
