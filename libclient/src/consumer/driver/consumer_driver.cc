@@ -17,6 +17,8 @@
 
 #include "consumer/driver/consumer_driver.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <type_traits>
 #include <utility>
