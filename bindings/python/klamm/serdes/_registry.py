@@ -234,7 +234,8 @@ class SchemaRegistry:
 
     The keys are those of docs/config/serdes.md, except missing.*, SASL_INHERIT and config providers. TLS stores are
     PEM, and the keystore is one file with the key and its certificates. Only an https URL uses the proxy in
-    https_proxy. *.compatibility.strict uses the registry's test for Avro too; turn it off to write one type of a union.
+    https_proxy. The keys that end in compatibility.strict use the registry's test for Avro too. Turn them off to write
+    one type of a union.
 
     The methods always ask the registry, and block for at most schema.registry.timeout.ms. They raise
     SchemaRegistryError if it refuses the request, RegistryUnavailableError if it is down or too slow, and
