@@ -246,6 +246,7 @@ TEST_F(AdminErrorsList, AMissingGroupIsReported) {
 
 TEST_F(AdminErrorsList, AShareGroupsOffsetsChangeOnlyWhereTheTopicExists) {
   const std::string topic = makeTopic("jobs");
+  makeTopic("later");  // Apache Kafka describes a topic before its coordinators know it. They know it before the next.
   const std::string missing = uniqueName("nowhere");
   const std::string group = uniqueName("workers");
   const auto describe = [&] { return admin().describeShareGroups({group}).values.at(group).get(); };
