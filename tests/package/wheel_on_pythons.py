@@ -19,7 +19,8 @@ TESTS = ROOT / "tests" / "integration" / "bindings" / "python"
 def requirements():
     """Joins the packages of the tests' usual environments. The last version counts, if they pin different ones."""
     lists = [python().parents[1] / ".complete" for python in (peers.pytest, peers.otel_python, peers.schemas)]
-    return {re.match(r"[\w-]+", word)[0]: word for path in lists for word in path.read_text().split()}.values()
+    pins = {re.match(r"[\w-]+", word)[0]: word for path in lists for word in path.read_text().split()}
+    return (pins | {"numpy": "numpy"}).values()  # the pinned NumPy does not run on the oldest Python
 
 
 def install(wheel, version, work):

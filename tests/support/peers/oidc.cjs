@@ -1,5 +1,5 @@
 // Runs oauth2-mock-server on loopback until standard input closes, and adds what it lacks: it checks the client's
-// secret or assertion, and grants tokens for JWT bearer assertions.
+// secret or assertion.
 //
 // usage: node oidc.cjs SECRET FOLDER
 // Reads server.pem and ca.pem in FOLDER, and writes the keys that may sign assertions there: RS256.pem, whose passphrase
@@ -13,7 +13,8 @@ const fs = require("node:fs");
 const http = require("node:http");
 const https = require("node:https");
 const { once } = require("node:events");
-const { text } = require("node:stream/consumers");
+const { Readable } = require("node:stream");
+const { buffer } = require("node:stream/consumers");
 const { jwtVerify } = require("jose");
 const { OAuth2Server } = require("oauth2-mock-server");
 
@@ -25,8 +26,8 @@ const assertionKeys = {
   ES256: crypto.generateKeyPairSync("ec", { namedCurve: "P-256" }),
 };
 
-async function clientOf(request) {
-  const assertion = request.body.assertion ?? request.body.client_assertion;
+async function clientOf(request, form) {
+  const assertion = form.get("assertion") ?? form.get("client_assertion");
   if (assertion) {
     const rules = { audience: issuer.url, requiredClaims: ["iss", "sub", "exp", "jti"] };
     return (await jwtVerify(assertion, (header) => assertionKeys[header.alg].publicKey, rules)).payload.sub;
@@ -38,18 +39,18 @@ async function clientOf(request) {
 async function serve(request, response) {
   const url = new URL(request.url, issuer.url);
   if (url.pathname === "/counts") return response.end(JSON.stringify(counts));
+  const body = await buffer(request);
   let name = url.pathname;
   if (name === "/token") {
-    request.body = Object.fromEntries(new URLSearchParams(await text(request)));
-    request._body = true; // keeps Express from reading it again
-    name = await clientOf(request).catch(() => undefined);
+    name = await clientOf(request, new URLSearchParams(body.toString())).catch(() => undefined);
     if (!name) return response.writeHead(401).end('{"error": "invalid_client"}');
-    if (request.body.grant_type === "urn:ietf:params:oauth:grant-type:jwt-bearer" && request.body.assertion)
-      request.body.grant_type = "client_credentials";
-    request.grant = { name, query: url.searchParams };
   }
   counts[name] = (counts[name] ?? 0) + 1;
-  if (counts[name] <= Number(url.searchParams.get("limit") ?? Infinity)) service.requestHandler(request, response);
+  if (counts[name] > Number(url.searchParams.get("limit") ?? Infinity)) return;
+
+  // The service reads the body too, so it gets a copy of the request.
+  const fields = { url: request.url, method: request.method, headers: request.headers, grant: { name, query: url.searchParams } };
+  service.requestHandler(Object.assign(Readable.from([body]), fields), response);
 }
 
 service.on("beforeTokenSigning", ({ payload }, { grant: { name, query } }) => {

@@ -2,12 +2,6 @@
 // The library has no rebalance listener, so this program watches the assignment and reports it a little late.
 import { createRequire } from 'node:module'
 
-// The library asks for Node.js 22, but this function is all that it misses in Debian's older versions.
-Promise.withResolvers ??= () => {
-  const result = {}
-  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }))
-  return result
-}
 const { Consumer, stringDeserializers } = await import(createRequire(import.meta.url).resolve('@platformatic/kafka'))
 
 const [, bootstrap, topic, ...words] = process.argv.slice(2)

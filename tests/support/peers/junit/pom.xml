@@ -3,8 +3,8 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>klamm.tests</groupId><artifactId>junit-peer</artifactId><version>1</version>
   <properties>
-    <maven.compiler.source>17</maven.compiler.source><maven.compiler.target>17</maven.compiler.target>
-    <surefire>3.5.4</surefire>
+    <maven.compiler.release>25</maven.compiler.release>
+    <surefire>3.7.0</surefire>
   </properties>
   <dependencies>
     <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-clients</artifactId><version>KAFKA_VERSION</version></dependency>

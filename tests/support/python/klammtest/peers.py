@@ -15,12 +15,13 @@ from . import kafka
 from .run import PEERS, ROOT
 
 SOURCES = ROOT / "tests" / "support" / "peers"
-CONFLUENT = "confluent-kafka==2.16.1"
-SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0 jsonschema-rs==0.68.0"
-SERDES = "fastavro==1.14.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy==2.4.6 confluent-kafka[avro]"
-SERDES_TYPES = "fastavro==1.14.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4"  # for mypy
+CONFLUENT = "confluent-kafka==2.16.2"
+SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.16.0 jsonschema-rs==0.68.0"
+SERDES = "fastavro==1.16.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy==2.6.0 confluent-kafka[avro]"
+SERDES_TYPES = "fastavro==1.16.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4"  # for mypy
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
+# The instrumentation allows only this version of the SDK.
 OTEL_PYTHON = "pytest==9.2.0 opentelemetry-sdk==1.45.1 opentelemetry-instrumentation-confluent-kafka==0.66b1"
 # conda-forge's later builds need a newer libstdc++ than Debian 12 has.
 OTEL_CPP = {
@@ -37,17 +38,17 @@ VCPKG = {
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0 uvloop==0.24.0 gevent==26.9.0"
 CLOCKS = "freezegun==1.5.5 time-machine==3.6.0"
 PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
-FASTAPI = "fastapi==0.170.1 starlette==1.11.2 pydantic==2.14.4 uvicorn==0.58.0 httpx2==2.18.4 fastavro==1.14.0"
+FASTAPI = "fastapi==0.171.0 starlette==1.11.2 pydantic==2.14.4 uvicorn==0.59.1 httpx2==2.19.0 fastavro==1.16.0"
 PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"
-PLATFORMATIC = "@platformatic/kafka@2.15.0"
-OIDC = "oauth2-mock-server@7.2.1"  # later versions need a newer Node.js than Debian 12 has
-VITEST = "vitest@3.2.7 vite@6.4.6"  # likewise
+PLATFORMATIC = "@platformatic/kafka@2.20.0"
+OIDC = "oauth2-mock-server@9.4.0"
+VITEST = "vitest@5.1.2 vite@8.4.6"
 # Versions of the formatters differ in their output, so Debian's would not do on both releases.
-CLANG_FORMAT = "clang-format==23.1.5"
-BLACK = "black==23.1.0"
+CLANG_FORMAT = "clang-format==23.1.8"
+BLACK = "black==26.12.0"
 # Go's official toolchain module, used if the installed Go is too old for franz-go.
-GO_TOOLCHAIN = "golang.org/toolchain@v0.0.1-go1.26.0.linux-amd64"
+GO_TOOLCHAIN = "golang.org/toolchain@v0.0.1-go1.27.5.linux-amd64"
 
 
 def run(*command, **options):
