@@ -7,6 +7,7 @@ usage: release.py version                  prints the version, which only CMakeL
 
 collect needs the packages of dist/requirements.txt.
 """
+
 import contextlib
 import hashlib
 import json

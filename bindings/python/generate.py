@@ -3,6 +3,7 @@
 _constants.py has KLAMM_LEAVE_GROUP as LEAVE_GROUP. _c.py has those too, klamm_new_topic_t as NewTopic, and
 klamm_admin_close() as admin_close(). This understands only the C that the headers use, and fails on anything else.
 """
+
 import re
 import sys
 from pathlib import Path

@@ -2,6 +2,7 @@
 
 usage: build.py BUILD_TREE OUTPUT_FOLDER
 """
+
 import gc
 import os
 import pathlib

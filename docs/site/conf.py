@@ -1,4 +1,5 @@
 """Sphinx's settings. build.py runs Sphinx on the pages that it has gathered."""
+
 import pathlib
 import re
 

@@ -4,6 +4,7 @@ declarations.
 
 usage: doxygen_filter.py HEADER
 """
+
 import pathlib
 import re
 import sys
@@ -12,10 +13,12 @@ import sys
 # .def file.
 FORMS = {
     "error.h": lambda row: f"  {row[1]} = {row[0]},  ///< {row[2]}: {row[5]}",
-    "exceptions.h": lambda row: None
-    if row[3] == "KafkaException"
-    else f"/// {row[2]}: {row[5]}\n"
-    f"class {row[3]} : public {'RetriableException' if row[4] == 'true' else 'KafkaException'} {{}};",
+    "exceptions.h": lambda row: (
+        None
+        if row[3] == "KafkaException"
+        else f"/// {row[2]}: {row[5]}\n"
+        f"class {row[3]} : public {'RetriableException' if row[4] == 'true' else 'KafkaException'} {{}};"
+    ),
     "config_keys.h": lambda row: (
         f"/// {row[2]}: {row[8]}\n" f'inline constexpr ConfigKey<{row[4]}> {row[1]}{{"{row[2]}"}};'
     ),

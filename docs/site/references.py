@@ -1,4 +1,5 @@
 """Generates the reference pages from the headers, the Python package, the programs' help and docs/config."""
+
 import itertools
 import os
 import pathlib

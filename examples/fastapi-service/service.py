@@ -5,6 +5,7 @@
 An order that got status 202 ends up in one of those two topics, even if this process is killed. It may arrive there
 more than once, so readers go by its id.
 """
+
 import asyncio
 import contextlib
 import functools

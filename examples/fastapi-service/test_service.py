@@ -1,4 +1,5 @@
 """Each test gets its own broker and schema registry from the fixture `kafka`, which comes with Klamm."""
+
 import asyncio
 import json
 import threading

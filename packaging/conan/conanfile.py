@@ -1,4 +1,5 @@
 """Klamm's recipe for Conan 2. It takes the sources from this clone; docs/guide/install.md shows how to use it."""
+
 import os
 import re
 

@@ -3,6 +3,7 @@
 usage: prepare.py arm64 PACKAGES...  unpack the ARM64 builds of these Debian packages into build/peers/arm64
        prepare.py macos              assemble an SDK in build/peers/macos-sdk, and build what conda-forge lacks
 """
+
 import json
 import os
 import re

@@ -4,6 +4,7 @@
 usage: newest.py sample TREE PREFIX  check the sources of TREE that include a header of the environment PREFIX
        newest.py pin LIST PREFIX     set the versions in LIST to those that PREFIX has
 """
+
 import concurrent.futures
 import json
 import os

@@ -3,6 +3,7 @@
 
 usage: progress.py LABEL COMMAND...
 """
+
 import os
 import pathlib
 import re

@@ -8,6 +8,7 @@ usage: suites.py plan TREE SELECTOR [PRESET]  print what the selected suites nee
 TREE is a configured build tree. SELECTOR is a tier, "all", or a regular expression for the names of tests. With PRESET,
 every suite but the mutants runs in that preset's tree instead of its tier's.
 """
+
 import collections
 import json
 import os

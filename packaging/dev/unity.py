@@ -6,6 +6,7 @@ usage: unity.py update TREE    move the sources with uncommitted changes into fi
 
 After an update, editing a source again compiles only that source, and needs no new run of CMake.
 """
+
 import json
 import pathlib
 import re

@@ -2,6 +2,7 @@
 
 The versions are those that the build has installed.
 """
+
 import dataclasses
 import json
 import pathlib

@@ -6,6 +6,7 @@ usage: make_dist.py BUILD_TREE OUTPUT_FOLDER    (./dev release dist runs it)
 Both have the programs in bin and the libraries in lib. The archive is a whole installation, without static libraries.
 Only the tree of the preset portable gives files to hand out. Other trees serve to test this script.
 """
+
 import contextlib
 import json
 import pathlib

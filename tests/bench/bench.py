@@ -3,6 +3,7 @@
 
 With CASE or --client, measures only those cells and keeps the others.
 """
+
 import collections
 import functools
 import os

@@ -1,4 +1,5 @@
 """The brokers under test. Each has a temporary data directory."""
+
 import concurrent.futures
 import contextlib
 import functools

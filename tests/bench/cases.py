@@ -1,4 +1,5 @@
 """The cases of ./dev bench."""
+
 import dataclasses
 import fnmatch
 

@@ -1,4 +1,5 @@
 """The clients under test: the program and the settings of each. All programs take the same options."""
+
 import pathlib
 import re
 import shutil

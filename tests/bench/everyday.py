@@ -1,4 +1,5 @@
 """Takes one sample at an everyday rate: Produce requests, CPU and latency of the same window."""
+
 import json
 import subprocess
 

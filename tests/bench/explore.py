@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Measures the time that klamm explore adds to each run, and the time that it needs for the guide's example."""
+
 import os
 import pathlib
 import re

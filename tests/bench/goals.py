@@ -1,4 +1,5 @@
 """Judges the figures: the goals, and the cells in which a peer wins."""
+
 import collections
 
 import cases

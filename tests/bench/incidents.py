@@ -4,6 +4,7 @@
 A full run takes about 35 minutes. It writes the table and the plot of docs/bench/incidents.md, which describes the
 method. It fails if Klamm loses or reorders a record, needs a restart, or repeats records where Java does not.
 """
+
 import os
 import pathlib
 import sys

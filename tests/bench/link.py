@@ -3,6 +3,7 @@
 The link joins this program's private network to a second one, the far end. A child process runs this file: it owns a
 TUN device in each network, and passes the packets between them. The devices and the far network end with it.
 """
+
 import collections
 import contextlib
 import ctypes

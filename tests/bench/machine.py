@@ -2,6 +2,7 @@
 
 All sockets use the same congestion control, and no process pays for the first touch of a page.
 """
+
 import collections
 import contextlib
 import ctypes

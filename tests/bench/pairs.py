@@ -4,6 +4,7 @@
 With --brokers, this build's client takes turns on the two builds' brokers instead. The new one serves metrics, and is
 scraped every second. Prints a table, and writes no files.
 """
+
 import functools
 import pathlib
 import sys

@@ -2,6 +2,7 @@
 
 All lines are distinct and have exactly the requested size.
 """
+
 import json
 import random
 

@@ -1,4 +1,5 @@
 """Draws the page's pictures. Each states its conditions, so that it can stand alone."""
+
 import math
 import sys
 

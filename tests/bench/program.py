@@ -1,4 +1,5 @@
 """What the benchmark programs share: options, progress, repetition, and the page with their results."""
+
 import argparse
 import collections
 import contextlib

@@ -3,6 +3,7 @@
 
 A full run takes about four minutes. It writes the table of docs/bench/python.md, which describes the method.
 """
+
 import contextlib
 import pathlib
 import re

@@ -11,6 +11,7 @@ failover    The longest pause of a default producer, and of a default group memb
 partitions  Creates topics of 1,000 partitions while a client of each node sends ApiVersions every 2 ms. Then times
             a Metadata request for all topics, and a node's start after a clean stop.
 """
+
 import contextlib
 import multiprocessing
 import statistics

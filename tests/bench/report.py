@@ -1,4 +1,5 @@
 """Writes the page, the file of figures, and the figures in the project's README and the producer's guide."""
+
 import re
 import statistics
 

@@ -1,4 +1,5 @@
 """Stores the samples in one JSON file, with a line for each cell. A cell is one program in one case."""
+
 import json
 import os
 import statistics

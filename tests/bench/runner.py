@@ -1,4 +1,5 @@
 """Takes and verifies one sample of a case."""
+
 import contextlib
 import dataclasses
 import json

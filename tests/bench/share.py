@@ -3,6 +3,7 @@
 
 A full run takes about five minutes. It writes the tables of docs/bench/share.md, which describes the method.
 """
+
 import contextlib
 import json
 import statistics

@@ -1,4 +1,5 @@
 """The broker's cases: its start, its memory at rest, and the cost of a write beside idle partitions."""
+
 import contextlib
 import statistics
 import time

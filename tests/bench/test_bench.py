@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests the benchmark's payloads, results, goals, page and error handling. It runs no client or broker."""
+
 import argparse
 import io
 import json

@@ -7,6 +7,7 @@
 
 Compiler errors point to the line in the page. "localhost:9092" becomes the address of the test broker.
 """
+
 import pathlib
 import sys
 

@@ -15,6 +15,7 @@ A fence is ```LANGUAGE WORDS...:
     java, go, js NAME written to the file NAME, in a project that has a Kafka client for that language
     any language      with "not run: REASON", or for cpp "compiled only: REASON"
 """
+
 import dataclasses
 import pathlib
 import re

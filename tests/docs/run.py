@@ -5,6 +5,7 @@ One klamm-broker serves the whole page; a block tagged "broker" starts it, if pr
 folder of their own. In commands, the runner replaces 9092 with the broker's port, the other PORTS with free ports,
 and /tmp/ and build/release/bin with this run's folders.
 """
+
 import argparse
 import contextlib
 import json

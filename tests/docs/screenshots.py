@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Takes the screenshots of the README and the guide, in about 90 s. usage: screenshots.py FOLDER DEMO_COMMAND..."""
+
 import pathlib
 import subprocess
 import sys

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks that the demo with --ui keeps three nodes under load, and that it stops on a signal."""
+
 import json
 import subprocess
 

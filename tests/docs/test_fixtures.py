@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Breaks the tests of docs/guide/fixtures.md, and checks that each language says why and leaves no directory."""
+
 import subprocess
 import unittest
 

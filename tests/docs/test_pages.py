@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests the page runner: no block goes unchecked, and wrong output is detected."""
+
 import unittest
 
 import pages

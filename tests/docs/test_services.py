@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Stops, kills and restarts the tutorials' services while orders arrive, and checks that no order is lost."""
+
 import concurrent.futures
 import contextlib
 import itertools

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Builds the documentation site from the tree under test, and uses it in Chromium."""
+
 import functools
 import http.server
 import pathlib

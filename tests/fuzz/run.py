@@ -14,6 +14,7 @@ seeds are missing, the run prints a warning, or fails if $CI is set.
 An input that crashes a target is kept in DIR/fuzz/findings/TARGET; the last lines say how to reproduce it. Inputs
 that reached new code are kept in DIR/fuzz/corpus/TARGET and seed the next run.
 """
+
 import argparse
 import base64
 import concurrent.futures
@@ -73,9 +74,10 @@ def replay(target, program, seeds, golden):
 
 def drive(command, log, seconds):
     """Runs libFuzzer for `seconds` after it has replayed its seeds. Returns its exit code."""
-    with open(log, "w", encoding="utf-8", errors="replace") as out, subprocess.Popen(
-        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace"
-    ) as run:
+    with (
+        open(log, "w", encoding="utf-8", errors="replace") as out,
+        subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as run,
+    ):
         stop = threading.Timer(REPLAY_SECONDS, run.kill)
         stop.start()
         for line in run.stdout:

@@ -4,6 +4,7 @@
 A key has an effect if the code names it, or if it is the synonym of a topic key that has one. A dynamic value has an
 effect only through such a synonym, if the code asks a ConfigView for the key, or if it belongs to a key store.
 """
+
 import pathlib
 import re
 import sys

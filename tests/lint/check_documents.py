@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks the links in all Markdown pages, the paths and names on the design pages, and the size of three pages."""
+
 import pathlib
 import re
 import sys

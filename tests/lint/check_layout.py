@@ -4,6 +4,7 @@
 - The imports between the Python package's modules form no cycle.
 - One source file defines the member functions of a class.
 """
+
 import ast
 import collections
 import graphlib

@@ -9,6 +9,7 @@
 
 usage: check_structure.py [SOURCE_ROOT]
 """
+
 import pathlib
 import re
 import sys

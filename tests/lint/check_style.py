@@ -3,6 +3,7 @@
 
 usage: check_style.py BUILD_TREE | --fix
 """
+
 import json
 import pathlib
 import re

@@ -3,6 +3,7 @@
 Compilers miss these. Most builds use precompiled headers, and standard headers include each other differently in each
 implementation.
 """
+
 import functools
 import re
 

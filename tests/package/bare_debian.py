@@ -2,6 +2,7 @@
 
 It needs root, debootstrap, mounts and Debian's mirror; otherwise the process exits with 77.
 """
+
 import contextlib
 import os
 import pathlib

@@ -2,6 +2,7 @@
 
 usage: check_macos.py TREE
 """
+
 import pathlib
 import re
 import shutil

@@ -1,4 +1,5 @@
 """Runs the commands of the package tests."""
+
 import subprocess
 
 import stuck

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks how CMake finds Klamm's dependencies, mostly inside a parent project. It compiles none of Klamm."""
+
 import json
 import pathlib
 import re

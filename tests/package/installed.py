@@ -3,6 +3,7 @@
 
 usage: installed.py CHECK --prefix PREFIX --tree TREE [--define VAR=VALUE ...] [--cxx COMPILER] [--debug]
 """
+
 import argparse
 import concurrent.futures
 import contextlib

@@ -1,4 +1,5 @@
 """The checks of installed.py that concern the command line tools."""
+
 import gzip
 import os
 import pathlib

@@ -6,6 +6,7 @@ usage: managers.py conan | vcpkg
 The system's libraries stand in for the registry's. Klamm is really compiled, but with Clang and unoptimized, which
 takes a third of the time. The project also turns on the serializers and Kerberos.
 """
+
 import json
 import os
 import pathlib

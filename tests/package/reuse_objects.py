@@ -6,6 +6,7 @@ minutes.
 
 usage: reuse_objects.py TREE COMPILER ARGS...
 """
+
 import functools
 import json
 import os

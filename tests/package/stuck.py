@@ -1,4 +1,5 @@
 """Reports what a stuck command is doing. ./dev test prints these reports at the end."""
+
 import os
 import pathlib
 import shutil

@@ -1,4 +1,5 @@
 """How ./dev gets its tools and installs Klamm, on systems that scripts imitate. KLAMM_TEST_BASH names another Bash."""
+
 import os
 import pathlib
 import pty

@@ -9,6 +9,7 @@ usage: test_dist.py local BUILD_TREE   packs the build, and uses the wheel and t
 
 The last two need root, debootstrap, mounts and Debian's mirror; otherwise they exit with 77.
 """
+
 import json
 import os
 import pathlib

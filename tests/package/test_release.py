@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks the conditions of a release, and that the third-party notices are complete."""
+
 import fnmatch
 import json
 import pathlib

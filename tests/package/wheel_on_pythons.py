@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs the Python package's tests on an installed wheel, with the oldest and the newest Python from conda-forge."""
+
 import argparse
 import os
 import pathlib

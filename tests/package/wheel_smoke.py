@@ -1,4 +1,5 @@
 """Uses the installed wheel. test_dist.py runs this with pytest, also on machines without the repository."""
+
 import base64
 import http.server
 import importlib.metadata

@@ -6,6 +6,7 @@
 klamm.aio has the clients for asyncio, klamm.errors the exceptions, klamm.otel tracing, and klamm.testing a cluster for
 tests.
 """
+
 from . import aio, errors
 from ._admin import Admin
 from ._admin_types import (

@@ -1,4 +1,5 @@
 """The admin client."""
+
 import copy
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from ctypes import c_int32

@@ -1,4 +1,5 @@
 """Converts between the structs of klamm_admin.h and Python's values."""
+
 import ctypes
 import itertools
 from collections.abc import Callable, Iterator, Sequence

@@ -1,4 +1,5 @@
 """The values that the admin client takes and returns."""
+
 import enum
 from collections.abc import Mapping
 from dataclasses import dataclass

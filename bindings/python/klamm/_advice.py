@@ -1,4 +1,5 @@
 """Python's advice for configuration keys. The library's own messages must suit all languages."""
+
 import re
 
 from .errors import ConfigError

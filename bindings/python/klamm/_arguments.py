@@ -1,4 +1,5 @@
 """Checks arguments, and converts them for the C library. Each function takes the argument's name for its errors."""
+
 import inspect
 import math
 import operator

@@ -1,4 +1,5 @@
 """What all clients share: configuration, and closing by a call, by the garbage collector or at exit."""
+
 import _thread
 import abc
 import asyncio
@@ -421,7 +422,7 @@ def blocking(operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]) -> 
 
 
 def awaiting(
-    operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]
+    operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Client[C], P], Coroutine[Any, Any, T]]:
     """Makes an asyncio client's method from a coroutine of its backend."""
 

@@ -1,4 +1,5 @@
 """The time for all timeouts. Libraries such as freezegun stop Python's own clocks, and with them asyncio's timers."""
+
 import asyncio
 import contextlib
 import inspect

@@ -1,4 +1,5 @@
 """The consumer's operations."""
+
 import contextlib
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -7,6 +7,7 @@ poll(2), which is why Ctrl-C interrupts every call.
 Only one of a client's waiting threads polls, and the others wait on locks. Each of them looks again now and then,
 so none depends on a thread that a signal handler, a callback or Ctrl-C has held up.
 """
+
 import asyncio
 import concurrent.futures
 import contextlib

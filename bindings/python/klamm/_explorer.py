@@ -1,4 +1,5 @@
 """Talks to `klamm explore --session`, which plans the faults, injects them, and supervises the user's program."""
+
 import contextlib
 import json
 import pathlib

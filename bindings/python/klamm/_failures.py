@@ -9,6 +9,7 @@ Any thread may call this module, and so may a signal handler or a finalizer that
 make those wait for their own thread, and a reentrant lock would let them see a half-finished update. So the failures
 are immutable values, which _Atomic replaces in one step.
 """
+
 import asyncio
 import copy
 import dataclasses

@@ -1,4 +1,5 @@
 """One method for each fault command. A test compares them with the broker's commands.def."""
+
 import abc
 import dataclasses
 import json

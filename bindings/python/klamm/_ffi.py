@@ -1,4 +1,5 @@
 """The base of the generated module _c, which calls the C library through ctypes, without the GIL."""
+
 import ctypes
 from typing import Any, TypeAlias
 

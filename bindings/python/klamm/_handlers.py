@@ -2,6 +2,7 @@
 
 An attempt that ends without a verdict leaves its record unfinished. Every interruption takes that path.
 """
+
 import abc
 import asyncio
 import concurrent.futures

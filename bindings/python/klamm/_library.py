@@ -1,4 +1,5 @@
 """Owns the objects of the C library, and converts its lists."""
+
 import ctypes
 import functools
 from collections.abc import Callable, Iterable, Mapping
@@ -52,7 +53,7 @@ def rows(function: Callable[[*Ts, Any], None], *arguments: *Ts) -> Rows:
 
 
 def partition_list(
-    entries: Iterable[TopicPartition] | Mapping[TopicPartition, OffsetAndMetadata] | Mapping[TopicPartition, int]
+    entries: Iterable[TopicPartition] | Mapping[TopicPartition, OffsetAndMetadata] | Mapping[TopicPartition, int],
 ) -> Handle:
     """Makes a klamm_partitions_t of partitions, of their offsets, or of their timestamps (plain numbers)."""
     handle = Handle("partitions", c.partitions_new())

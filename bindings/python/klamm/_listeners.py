@@ -1,4 +1,5 @@
 """Runs a consumer's rebalance listeners."""
+
 import asyncio
 import collections
 import inspect

@@ -1,4 +1,5 @@
 """The parallel consumer. The C library polls, schedules and commits, and _handlers.py runs the attempts."""
+
 import threading
 from collections.abc import Callable, Iterable, Mapping
 from ctypes import Array, c_int64

@@ -16,6 +16,7 @@ Invariants:
 - Ctrl-C or a cancellation ends the wait for a transaction call, such as a commit, but not the call. The next such call
   first waits for it. begin_transaction() does not wait.
 """
+
 import asyncio
 import collections
 import concurrent.futures

@@ -1,4 +1,5 @@
 """The console scripts klamm and klamm-broker, which replace Python with the programs inside the package."""
+
 import os
 import signal
 import sys

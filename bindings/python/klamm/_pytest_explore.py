@@ -1,4 +1,5 @@
 """Runs a test that is marked with kafka(explore=...) once for each fault."""
+
 import contextlib
 import os
 import shlex

@@ -18,6 +18,7 @@ Invariants:
 - One poll runs at a time. It takes no records until the listeners are idle, because they may still seek.
 - A record that cannot be deserialized stays next in its partition until the application seeks past it.
 """
+
 import asyncio
 import contextlib
 import dataclasses

@@ -1,4 +1,5 @@
 """Receives what a mailbox dispatches."""
+
 import asyncio
 import logging
 import threading

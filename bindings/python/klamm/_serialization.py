@@ -1,4 +1,5 @@
 """What the clients expect of serializers. klamm.serdes has those that use a schema registry."""
+
 import abc
 import concurrent.futures
 import dataclasses

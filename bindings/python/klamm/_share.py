@@ -1,4 +1,5 @@
 """The share consumer's operations."""
+
 import contextlib
 import enum
 from collections.abc import Iterable, Iterator

@@ -8,6 +8,7 @@ wait here because there is no seeking back: to release them would use up their d
 
 Ctrl-C can interrupt any call. So each change of state is one assignment, and the calls around it can be repeated.
 """
+
 import asyncio
 import sys
 import threading

@@ -1,4 +1,5 @@
 """The exactly-once loop. No transaction is open during a poll, where partitions move, so it needs no listener."""
+
 import contextlib
 import functools
 import inspect

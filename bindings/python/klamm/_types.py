@@ -1,4 +1,5 @@
 """The values that the clients take and return."""
+
 import dataclasses
 import enum
 from collections.abc import Callable, Mapping, Sequence

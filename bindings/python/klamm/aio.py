@@ -2,6 +2,7 @@
 
 A client may be created outside a loop. Use it only on the loop's thread, except for metrics().
 """
+
 import asyncio
 from asyncio import current_task
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable

@@ -1,4 +1,5 @@
 """The exceptions. An error that has no class here is a plain KafkaError, whose `name` identifies it."""
+
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -8,6 +8,7 @@
 The trace context travels in the record's headers. A null or malformed header is ignored. Spans never contain a record's
 key, value or headers. A failed span therefore has the error's type, but not its message or traceback.
 """
+
 import contextlib
 import functools
 import inspect

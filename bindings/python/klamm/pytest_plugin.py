@@ -3,6 +3,7 @@
 The marker @pytest.mark.kafka(nodes=3) takes the arguments of Cluster. The markers of a test, its class and its module
 are merged, and the closest wins. A fixture of your own that is named `kafka` takes precedence over this one.
 """
+
 import contextlib
 import inspect
 from collections.abc import Generator, Iterator

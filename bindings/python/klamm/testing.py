@@ -7,6 +7,7 @@
 
 A `Cluster` has all methods of `Kit` and `Faults`. A `Peer` is a node's id, or "clients" for all clients.
 """
+
 import contextlib
 import http.client
 import json

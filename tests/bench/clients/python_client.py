@@ -4,6 +4,7 @@ usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT
 
 The Avro cases need the variable REGISTRY_URL.
 """
+
 import asyncio
 import inspect
 import itertools

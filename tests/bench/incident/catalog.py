@@ -1,4 +1,5 @@
 """The incidents. Each is a function that gets a Run whose programs are working."""
+
 import dataclasses
 import signal
 import time

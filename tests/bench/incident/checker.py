@@ -1,4 +1,5 @@
 """Finds the harm that an incident has done to one client's records, and measures their age."""
+
 import collections
 import dataclasses
 import statistics

@@ -1,4 +1,5 @@
 """The command lines and settings of the three clients."""
+
 import pathlib
 
 from klammtest import kafka, peers

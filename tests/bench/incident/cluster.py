@@ -1,4 +1,5 @@
 """The Apache Kafka cluster of the incidents, and what its operator can do."""
+
 from klammtest.kafka import KafkaCluster, free_ports
 from klammtest.relay import Relay
 from klammtest.run import wait_for_value, wait_until

@@ -1,4 +1,5 @@
 """Makes the table and the plot of docs/bench/incidents.md. `results` has {client: Result} for each incident's name."""
+
 import math
 
 import cases

@@ -6,6 +6,7 @@ The keys are rate, burst and pause.ms, and client settings that start with "prod
 A program runs until SIGTERM, and starts again with new clients after a fatal error or a failed abort.
 It prints events as "KIND NANOSECONDS TEXT". A record's text is "DUE NUMBER PARTITION OFFSET".
 """
+
 import collections
 import contextlib
 import faulthandler

@@ -1,4 +1,5 @@
 """Takes the programs of all clients through one incident, at the same time."""
+
 import collections
 import contextlib
 import re

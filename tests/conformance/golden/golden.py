@@ -6,6 +6,7 @@ KLAMM_SEED         the seed that a failed run printed, to repeat that run
 KLAMM_GOLDEN_SAMPLES  number of samples of each message version and each kind of batch; default 8
 Without Java the tests are skipped with a warning (exit code 77); if $CI is set they fail.
 """
+
 import hashlib
 import os
 import pathlib

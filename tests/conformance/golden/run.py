@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs all golden tests, with many samples of each message and batch."""
+
 import argparse
 import os
 import pathlib

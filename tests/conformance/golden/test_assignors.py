@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Compares Klamm's assignors with Apache Kafka's on random groups."""
+
 import re
 
 import golden

@@ -3,6 +3,7 @@
 
 KLAMM_GOLDEN_SEEDS   directory that receives Kafka's batches as files, for the fuzz targets
 """
+
 import os
 import pathlib
 import sys

@@ -5,6 +5,7 @@ Covers names, types, defaults, accepted values, importance, update modes and top
 lists the deliberate differences. Any other difference fails the test, and so does a stale line.
 server_files.txt lists whole files, to compare the rules that span several keys.
 """
+
 import os
 import pathlib
 import re

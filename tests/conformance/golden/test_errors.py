@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Compares Klamm's error codes (errors.def) with Apache Kafka's: numbers, names, exceptions and retriability."""
+
 import re
 import subprocess
 

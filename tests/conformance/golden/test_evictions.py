@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Checks that Klamm's fetch session cache evicts the same sessions as Apache Kafka's. Uses random sequences of
 fetches in virtual time."""
+
 import golden
 
 

@@ -3,6 +3,7 @@
 
 KLAMM_GOLDEN_SEEDS   directory that receives the pairs as files, for the fuzz targets
 """
+
 import os
 import sys
 

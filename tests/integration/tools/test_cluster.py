@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests `klamm cluster start` and `run` as users of other languages would use them."""
+
 import contextlib
 import json
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests how klamm explore treats its commands. tests/system/tools/explore tests what it finds."""
+
 import json
 import os
 import pathlib

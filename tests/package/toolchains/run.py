@@ -8,6 +8,7 @@ musl   Clang 18, libc++ 18, musl and OpenSSL 3.0, linked statically
 
 The tools come from packaging/conda/NAME.txt. Neither build has an optional library.
 """
+
 import os
 import pathlib
 import shlex

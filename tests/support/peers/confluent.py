@@ -5,6 +5,7 @@ usage: confluent.py produce BOOTSTRAP TOPIC CODEC          (records on stdin)
        confluent.py consume BOOTSTRAP TOPIC GROUP COUNT     (records on stdout, offsets committed)
        confluent.py member BOOTSTRAP TOPIC KEY=VALUE...     (events on stdout)
 """
+
 import json
 import signal
 import sys

@@ -2,6 +2,7 @@
 
 Reads a login as JSON from stdin (see tests/system/security/logins.py), and sends ten records a second.
 """
+
 import json
 import sys
 import time

@@ -1,4 +1,5 @@
 """Clusters that compact without delay, and a way to wait for their cleaners."""
+
 from klammtest.run import wait_until
 from klammtest.transactional import formatted_cluster
 

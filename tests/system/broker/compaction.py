@@ -8,6 +8,7 @@ header. One topic keeps its tombstones, and the other must lose them.
 The seed also chooses transaction.version, whether klamm-broker has one node or three, and whether all keys fit into its
 cleaner's map. In each round one of its nodes gets kill -9.
 """
+
 import collections
 import contextlib
 import random

@@ -2,6 +2,7 @@
 
 system.broker.time runs the same scenarios, with the same expectations, on Klamm with long settings and those commands.
 """
+
 import argparse
 import contextlib
 import re

@@ -1,4 +1,5 @@
 """Kafka's own programs on topics that klamm-broker has compacted: Streams, Connect and LogCompactionTester."""
+
 import collections
 import contextlib
 import json

@@ -1,5 +1,6 @@
 """The short form of compaction.py. Then klamm-broker and Apache Kafka take turns on the folder that Kafka has
 compacted. All steps share one Kafka node, because startup is slow."""
+
 import concurrent.futures
 import re
 

@@ -1,4 +1,5 @@
 """Settings at the limits of their ranges neither stop the broker nor delete records, before and after a restart."""
+
 import itertools
 import struct
 

@@ -1,4 +1,5 @@
 """Tests klamm-broker --from-env with the variables of compose files for the apache/kafka image."""
+
 import os
 import select
 import signal
@@ -113,14 +114,12 @@ class EnvironmentTest(SystemTest):
     def test_stores_passwords_and_users_come_from_files(self):
         cluster = self.enterContext(ComposedCluster())
         (cluster.home / "password").write_text("secret\n")
-        (cluster.home / "jaas").write_text(
-            f"""KafkaServer {{ {PLAIN} user_bob="b;}}"; }}; // other listeners
+        (cluster.home / "jaas").write_text(f"""KafkaServer {{ {PLAIN} user_bob="b;}}"; }}; // other listeners
             plaintext.KafkaServer {{
               ScramLoginModule required;
               {PLAIN} username="alice" password="a;}}"
                 user_alice="a;}}";
-            }};"""
-        )
+            }};""")
         cluster.set(
             KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_SSL",
             KAFKA_SASL_ENABLED_MECHANISMS="PLAIN",
@@ -134,13 +133,11 @@ class EnvironmentTest(SystemTest):
         )
 
         def log_in(user):
-            (cluster.home / "client").write_text(
-                f"""security.protocol=SASL_SSL
+            (cluster.home / "client").write_text(f"""security.protocol=SASL_SSL
                 ssl.truststore.location={STORES}/one-password.jks
                 ssl.endpoint.identification.algorithm=
                 sasl.mechanism=PLAIN
-                sasl.jaas.config={PLAIN} username={user} password="{user[0]};}}";"""
-            )
+                sasl.jaas.config={PLAIN} username={user} password="{user[0]};}}";""")
             cluster.script("topics", "--list", "--command-config", cluster.home / "client")
 
         cluster.start()

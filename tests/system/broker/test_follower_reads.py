@@ -1,4 +1,5 @@
 """Consumers read from the replica in their rack (KIP-392). kcat names the broker that served each record."""
+
 import json
 
 from klammtest import harness

@@ -2,6 +2,7 @@
 
 KLAMM_PREVIOUS_BROKER names the klamm-broker that the rolling restart begins with; upgrade.sh sets it.
 """
+
 import json
 import os
 import re
@@ -12,7 +13,6 @@ from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
 from klammtest.load import Load
 from klammtest.run import klamm
-
 
 SETTINGS = "default.replication.factor=3\nmin.insync.replicas=2\n"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The metrics of the broker, the exporter and the clients, as promtool and a real Prometheus see them."""
+
 import json
 import os
 import pathlib

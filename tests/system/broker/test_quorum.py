@@ -2,6 +2,7 @@
 
 For a longer run: KLAMM_QUORUM_ROUNDS=100 ./dev test 'system.broker.quorum$'
 """
+
 import contextlib
 import json
 import os

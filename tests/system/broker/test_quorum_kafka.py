@@ -4,6 +4,7 @@ same log.
 Apache Kafka is formatted with level 0 for the features that klamm-broker lacks. kraft.version is 0 because the
 voters are static.
 """
+
 import re
 import shutil
 import time

@@ -5,6 +5,7 @@ equal.
 
 For a longer run: KLAMM_REPLICATION_ROUNDS=60 ./dev test system.broker.replication
 """
+
 import os
 import random
 import re

@@ -1,4 +1,5 @@
 """Retention frees the disks of all three replicas, by the broker's default and by topic settings set at run time."""
+
 import contextlib
 
 from klammtest import harness

@@ -1,4 +1,5 @@
 """Tests that a cluster without shortcuts returns the errors and takes the time that Apache Kafka does by default."""
+
 import time
 
 from klammtest import harness

@@ -1,4 +1,5 @@
 """Java and librdkafka see after `advance` and `expire-members` what they see on Apache Kafka after real waiting."""
+
 import passing_time
 from klammtest import harness
 from klammtest.broker import cluster_tool, overrides

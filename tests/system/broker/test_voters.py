@@ -1,5 +1,6 @@
 """Voters join and leave a running quorum, feature levels change, and snapshots replace the log.
 Some cases include an Apache Kafka controller."""
+
 import re
 import shutil
 import subprocess

@@ -4,6 +4,7 @@ Every name is used only once, and everything expires within about a minute. A ca
 it holds in the last fifth of the run is well above the most that it held in the second fifth, and it got there in more
 than one step. Needs heaptrack.
 """
+
 import argparse
 import collections
 import contextlib

@@ -5,6 +5,7 @@ A schedule is a series of rounds. In each, up to three overlapping faults hit di
 partition must get new records. After the last one all replicas must be in sync and equal, and the clients' history must
 have no anomaly. The seed fixes the schedule and the clients' settings, but not the timing of the processes.
 """
+
 import argparse
 import collections
 import json

@@ -1,4 +1,5 @@
 """Gives each node of a cluster a network stack and a small disk, with Linux namespaces."""
+
 import errno
 
 from klammtest.run import run

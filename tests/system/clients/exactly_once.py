@@ -12,6 +12,7 @@ by itself. Our consumer reads the output during the run, and kcat reads it after
 expected records. The seed chooses the order of the kills and transaction.version. A failed run leaves its logs and data
 in build/transactions.
 """
+
 import collections
 import contextlib
 import itertools

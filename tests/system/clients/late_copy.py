@@ -6,6 +6,7 @@ sends the second one again under a new epoch. Just before that copy, the proxy d
 
 usage: late_copy.py      prints each Produce request and the log; exits with 0 if the log has the duplicate
 """
+
 import contextlib
 import socket
 import struct

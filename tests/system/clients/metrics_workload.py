@@ -1,4 +1,5 @@
 """The command `measure` of TablePeer.java, with Klamm's clients: metrics_workload.py FROM TO KEY=VALUE..."""
+
 import sys
 
 import klamm

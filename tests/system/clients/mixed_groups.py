@@ -15,6 +15,7 @@ restarts. After a round, every partition must have an owner and every acknowledg
 throughout. At the end, the members' output is checked against klammtest/invariants.py and the broker's committed
 offsets.
 """
+
 import collections
 import json
 import random

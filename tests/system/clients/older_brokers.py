@@ -1,4 +1,5 @@
 """Runs the clients' tests on older releases of Apache Kafka, and kills leaders on three nodes of 3.9.1."""
+
 import argparse
 import os
 import pathlib

@@ -1,4 +1,5 @@
 """Checks the events of one group against the input and the group's dead letters."""
+
 from processors import ATTEMPTS
 
 ERRORS = "__dlq.errors."

@@ -7,6 +7,7 @@ rejected or cannot be deserialized. After each fault, every group must commit th
 processing_history.py compares the handlers' events with what Java's consumer reads. The seed chooses the records,
 the faults and the buffer sizes. A failed run leaves its logs and data in build/system.clients.processing_kills.
 """
+
 import collections
 import contextlib
 import itertools

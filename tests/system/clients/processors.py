@@ -1,4 +1,5 @@
 """Runs the processors of tests/support/peers/README.md, and reads their events and their topics."""
+
 import collections
 import contextlib
 import json

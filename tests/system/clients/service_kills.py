@@ -5,6 +5,7 @@ Each run has a new cluster of three nodes, a registry, and callers that post ord
 must find an invoice or a dead letter for every order that got a 2xx status. The seed chooses the faults. A failed run
 leaves its logs and data in build/system.clients.service_kills.
 """
+
 import concurrent.futures
 import contextlib
 import http.client

@@ -1,4 +1,5 @@
 """Checks the events of verifiable share consumers. A record is a (partition, offset) pair."""
+
 import collections
 import dataclasses
 

@@ -6,6 +6,7 @@ finish every record, and share_history.py checks that it had a reason to, and th
 again. The seed chooses the faults and the members' settings. A failed run leaves its files in
 build/system.clients.share_kills.
 """
+
 import collections
 import json
 import signal

@@ -1,4 +1,5 @@
 """Java, confluent-kafka-python and @platformatic/kafka use group.protocol=consumer (KIP-848) on klamm-broker."""
+
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest

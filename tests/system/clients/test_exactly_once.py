@@ -1,4 +1,5 @@
 """The short form of ./dev stress system.clients.exactly_once: one run of each application, with few kills."""
+
 from klammtest import harness
 
 from exactly_once import run_seed

@@ -1,4 +1,5 @@
 """Runs the tests of examples/fastapi-service, and a sample of ./dev stress system.clients.service_kills."""
+
 import unittest
 
 from klammtest import harness, peers

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The clients' metrics: compared with Java's, served by examples/health-check, and used by the guide's alert rules."""
+
 import contextlib
 import json
 import math

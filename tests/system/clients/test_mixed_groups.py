@@ -2,6 +2,7 @@
 
 test_mixed_groups_kafka.py runs them on Apache Kafka. Set KLAMM_SEED to get different rounds.
 """
+
 import os
 import unittest
 

@@ -1,4 +1,5 @@
 """The rounds of test_mixed_groups.py on Apache Kafka."""
+
 import unittest
 
 from klammtest import harness

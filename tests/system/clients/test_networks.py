@@ -2,6 +2,7 @@
 
 test_networks_kafka.py runs the class Networks on Apache Kafka.
 """
+
 import concurrent.futures
 import contextlib
 import itertools

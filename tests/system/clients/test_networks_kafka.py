@@ -1,4 +1,5 @@
 """Tests the address map, real proxies and `klamm doctor` on Apache Kafka."""
+
 from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
 

@@ -1,4 +1,5 @@
 """kcat, confluent-kafka-python and franz-go produce to klamm-broker and consume from it; groups commit."""
+
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import CODECS, LINES, SystemTest, group_rows, kcat

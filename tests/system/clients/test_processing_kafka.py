@@ -1,4 +1,5 @@
 """The short form of ./dev stress system.clients.processing_kills --kafka."""
+
 import unittest
 
 from klammtest import harness

@@ -1,4 +1,5 @@
 """klamm redrive sends each dead letter back, remembers its progress and skips nothing."""
+
 import contextlib
 import itertools
 import os

@@ -1,4 +1,5 @@
 """The short form of ./dev stress system.clients.share_kills, and histories that its checks must refuse."""
+
 import unittest
 
 from klammtest import harness

@@ -3,6 +3,7 @@
 They use the same topics, but different groups, so both see every attempt of a record. The record's plan makes one of
 them fail, and that one sends the record to the next topic. The plan is also the key.
 """
+
 import contextlib
 import re
 import zipfile

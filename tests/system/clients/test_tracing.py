@@ -1,4 +1,5 @@
 """One trace passes through Klamm's clients, a retry topic and three other instrumented clients."""
+
 import collections
 import os
 import subprocess

@@ -1,4 +1,5 @@
 """Third-party clients write and read transactions on klamm-broker. kcat takes part in every test."""
+
 from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.transactional import TransactionTest, formatted_cluster

@@ -1,5 +1,6 @@
 """Tests our transactional producer on Apache Kafka at every transaction.version. Then klamm-broker takes over the
 node's folder, and Kafka's DumpLogSegments reads what it appends. All steps share one node, because startup is slow."""
+
 import random
 import re
 

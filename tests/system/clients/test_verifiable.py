@@ -1,5 +1,6 @@
 """Runs Kafka's verifiable clients and ours in all four pairings on klamm-broker.
 test_verifiable_kafka.py does the same on Apache Kafka."""
+
 import signal
 import socket
 import tempfile

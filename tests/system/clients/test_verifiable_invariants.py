@@ -1,4 +1,5 @@
 """Tests the invariants: a valid history passes, and each mutant of it is reported."""
+
 import copy
 import unittest
 

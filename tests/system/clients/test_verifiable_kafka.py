@@ -1,4 +1,5 @@
 """The pairings of test_verifiable.py on Apache Kafka."""
+
 from klammtest import harness
 from klammtest.harness import SystemTest
 from klammtest.kafka import SmallKafkaCluster

@@ -1,4 +1,5 @@
 """The tools on an Apache Kafka 2.8 with ZooKeeper."""
+
 import os
 import pathlib
 import unittest

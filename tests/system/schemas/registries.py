@@ -1,4 +1,5 @@
 """Starts `klamm registry`, and calls a registry's API."""
+
 import contextlib
 import json
 import signal

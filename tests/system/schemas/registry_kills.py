@@ -4,6 +4,7 @@
 Each acknowledged id must be readable from the other registry at once. At the end, both registries and a new one must
 list every acknowledged schema under its id and version, and no id may have two schemas. A round has six faults.
 """
+
 import concurrent.futures
 import contextlib
 import http.client

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests the schema registry's storage and commands. unit.registry tests its API."""
+
 import concurrent.futures
 import json
 import pathlib
@@ -214,9 +215,10 @@ class Faults(unittest.TestCase):
 
     def test_registries_that_know_less_reuse_no_id(self):
         self.cluster = self.enterContext(Console.with_cluster(1, SMALL))
-        with Registry(self.cluster.bootstrap, "-X", "client.id=lagging") as lagging, Registry(
-            self.cluster.bootstrap
-        ) as writer:
+        with (
+            Registry(self.cluster.bootstrap, "-X", "client.id=lagging") as lagging,
+            Registry(self.cluster.bootstrap) as writer,
+        ):
             self.assertEqual((writer.register("a"), lagging.name_of(1)), (1, "a"))
             with lagging.paused():
                 self.assertEqual(writer.register("b"), 2)

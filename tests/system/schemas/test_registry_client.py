@@ -1,4 +1,5 @@
 """Klamm's registry client over real connections: TLS, authentication, and franz-go's fake registry."""
+
 import base64
 import contextlib
 import http.server

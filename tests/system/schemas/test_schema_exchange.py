@@ -1,4 +1,5 @@
 """Klamm (C++, Python) and confluent-kafka (Python, Go) read each other's records, in each format and wire form."""
+
 import itertools
 import json
 

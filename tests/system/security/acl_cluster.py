@@ -1,4 +1,5 @@
 """Clusters that enforce ACLs, and the topics, groups and transactions that the tests of ACLs find in them."""
+
 import collections
 
 from klammtest.broker import KlammCluster

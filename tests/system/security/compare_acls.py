@@ -4,6 +4,7 @@
 A run is one request of any served API and version, by any user, from any address, on a broker or on a controller.
 Every ten runs share their ACLs. Klamm's broker is a process of its own, so it forwards requests in envelopes.
 """
+
 import collections
 import contextlib
 import random

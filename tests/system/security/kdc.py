@@ -1,4 +1,5 @@
 """Runs MIT's Kerberos KDC on loopback, with all its files in a temporary folder."""
+
 import os
 import pathlib
 import shutil
@@ -24,8 +25,7 @@ class Kdc:
         self.folder, self.process = pathlib.Path(tempfile.mkdtemp(prefix="klamm-kdc-")), None
         (self.port,) = reserve_ports(1)
         config = self.folder / "krb5.conf"
-        config.write_text(
-            f"""[libdefaults]
+        config.write_text(f"""[libdefaults]
 default_realm = {REALM}
 udp_preference_limit = 1
 dns_lookup_kdc = false
@@ -35,10 +35,8 @@ qualify_shortname = ""
 {REALM} = {{
   kdc = 127.0.0.1:{self.port}
 }}
-"""
-        )
-        (self.folder / "kdc.conf").write_text(
-            f"""[kdcdefaults]
+""")
+        (self.folder / "kdc.conf").write_text(f"""[kdcdefaults]
 kdc_listen = ""
 kdc_tcp_listen = 127.0.0.1:{self.port}
 [realms]
@@ -49,8 +47,7 @@ kdc_tcp_listen = 127.0.0.1:{self.port}
 }}
 [logging]
 kdc = FILE:{self.folder}/kdc.log
-"""
-        )
+""")
         self.environment = mock.patch.dict(
             os.environ,
             PATH=SEARCH_PATH,

@@ -1,4 +1,5 @@
 """Lets each client log in with a Java client's properties, and gives either broker a SASL listener."""
+
 import base64
 import functools
 import json

@@ -1,4 +1,5 @@
 """Starts an OIDC server (tests/support/peers/oidc.cjs), and returns the settings that brokers and clients need."""
+
 import json
 import os
 import pathlib

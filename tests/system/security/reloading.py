@@ -1,4 +1,5 @@
 """Replaces a broker's certificates while it runs. Both klamm-broker and Apache Kafka must pass the class Reloading."""
+
 import pathlib
 import ssl
 

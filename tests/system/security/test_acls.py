@@ -1,4 +1,5 @@
 """Tests that klamm-broker enforces ACLs in every handler, during startup, and on forwarded requests."""
+
 import random
 import time
 

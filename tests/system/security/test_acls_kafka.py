@@ -1,4 +1,5 @@
 """The short form of compare_acls.py: klamm-broker and Apache Kafka must permit, deny and hide the same."""
+
 from klammtest import harness
 
 from compare_acls import Comparison

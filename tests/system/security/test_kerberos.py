@@ -1,4 +1,5 @@
 """Tests GSSAPI with a real KDC. test_kerberos_kafka.py runs the class KerberosLogins on Apache Kafka."""
+
 import concurrent.futures
 import re
 import signal
@@ -210,9 +211,10 @@ class KerberosBetweenNodes(KerberosTest):
         jaas = self.keytab("kafka/127.0.0.1")["sasl.jaas.config"]
         settings = {f"listener.name.{name}.gssapi.sasl.jaas.config": jaas for name in ("controller", "plaintext")}
         settings["listener.security.protocol.map"] = "CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT"
-        with KlammCluster(2, properties_text(settings)).start() as cluster, logins.properties_file(
-            self.keytab("alice")
-        ) as file:
+        with (
+            KlammCluster(2, properties_text(settings)).start() as cluster,
+            logins.properties_file(self.keytab("alice")) as file,
+        ):
             client, topic = ("--command-config", file.name), ("--topic", "copied")
             copies = ("--replication-factor", 2, "--config", "min.insync.replicas=2")
             klamm("topics", "--bootstrap-server", cluster.bootstrap, *client, "--create", *topic, *copies)

@@ -1,4 +1,5 @@
 """Runs the login cases of test_kerberos.py on Apache Kafka."""
+
 from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
 

@@ -1,4 +1,5 @@
 """Tests that klamm-broker pays nothing for the features that are off."""
+
 import os
 import pathlib
 import re

@@ -2,6 +2,7 @@
 
 test_logins_kafka.py runs the class Logins on Apache Kafka.
 """
+
 import base64
 import concurrent.futures
 import hashlib

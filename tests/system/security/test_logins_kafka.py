@@ -1,4 +1,5 @@
 """Runs the login cases of test_logins.py on Apache Kafka."""
+
 from klammtest import harness
 from klammtest.harness import SystemTest
 from klammtest.kafka import SmallKafkaCluster

@@ -1,4 +1,5 @@
 """Logs in with each properties file of docs/guide/managed.md. Only the {{NAME}} placeholders change."""
+
 import base64
 import contextlib
 import http.server

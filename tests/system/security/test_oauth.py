@@ -1,4 +1,5 @@
 """Tests OAUTHBEARER with a real OIDC server. test_oauth_kafka.py runs the class OAuthLogins on Apache Kafka."""
+
 import base64
 import concurrent.futures
 import hmac

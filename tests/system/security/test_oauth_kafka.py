@@ -1,4 +1,5 @@
 """Runs the shared cases of test_oauth.py on Apache Kafka."""
+
 from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
 

@@ -1,4 +1,5 @@
 """Tests the quotas of users who have logged in, on a broker whose controller is another process."""
+
 from klammtest import harness
 from klammtest.run import klamm
 from klammtest.wire import check

@@ -1,4 +1,5 @@
 """Tests the stores that keytool makes, the mapping of subjects to users, and new certificates on running nodes."""
+
 import pathlib
 import re
 

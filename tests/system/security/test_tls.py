@@ -4,6 +4,7 @@ Every certificate or protocol problem must give a clear error.
 
 test_tls_kafka.py runs our clients against Apache Kafka with the same broker properties.
 """
+
 import pathlib
 import re
 import shutil

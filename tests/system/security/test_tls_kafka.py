@@ -1,4 +1,5 @@
 """Tests our clients over TLS on Apache Kafka, with the listeners and error cases of test_tls.py."""
+
 from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import properties_text, reserve_ports

@@ -1,4 +1,5 @@
 """Runs the same commands with Kafka's tools and with Klamm's, and compares what they print."""
+
 import json
 import pathlib
 import re

@@ -1,4 +1,5 @@
 """A cluster with HTML in every field that a client can set, and a browser tab that notices if any of it runs."""
+
 import contextlib
 import json
 import subprocess

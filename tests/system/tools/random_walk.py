@@ -3,6 +3,7 @@
 
 Fails if a page throws, runs the HTML or shows a missing value, or if it does not recover with the cluster.
 """
+
 import contextlib
 import random
 import re

@@ -1,4 +1,5 @@
 """Runs klamm tail and klamm send for their tests."""
+
 import contextlib
 import json
 import os

@@ -1,4 +1,5 @@
 """Kafka's acls and configs tools and ours print the same about ACLs, quotas and SCRAM users."""
+
 from klammtest.run import klamm, wait_until
 
 from compared_tools import our_tools

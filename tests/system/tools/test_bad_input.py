@@ -1,4 +1,5 @@
 """Bad input must cause one clear line and a non-zero exit code, or a protocol error. Stored data must stay intact."""
+
 import os
 import pathlib
 import re

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Drives every page of the web console in headless Chromium, and attacks it from a second origin."""
+
 import contextlib
 import http.server
 import json

@@ -1,4 +1,5 @@
 """Kafka's configs, delete-records and e2e-latency work on klamm-broker, and ours print the same."""
+
 import re
 
 from klammtest import harness

@@ -1,4 +1,5 @@
 """Kafka's console tools and ours exchange data through klamm-broker, in both directions and with every codec."""
+
 import subprocess
 import threading
 

@@ -2,6 +2,7 @@
 
 They run on a fresh klamm-broker or Apache Kafka (KLAMM_TEST_CLUSTER; see tests/support/fixtures/test_cluster.h).
 """
+
 import os
 import pathlib
 import pty

@@ -1,4 +1,5 @@
 """Kafka's DumpLogSegments can read klamm-broker's files, and `klamm dump-log` matches its output on Kafka's files."""
+
 import pathlib
 import re
 import shutil

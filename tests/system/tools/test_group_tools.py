@@ -1,4 +1,5 @@
 """Kafka's consumer-groups, groups and configs tools and ours print the same about both types of group."""
+
 from klammtest import harness, verifiable
 from klammtest.run import klamm, wait_until
 

@@ -1,4 +1,5 @@
 """Kafka's Java admin tools against klamm-broker."""
+
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest

@@ -1,4 +1,5 @@
 """Tests Klamm's console tools on Apache Kafka with every codec, and mixed Java and Klamm groups on both brokers."""
+
 import concurrent.futures
 import subprocess
 

@@ -1,4 +1,5 @@
 """Checks that the two perf tools print the same format as Kafka's, with consistent figures."""
+
 import functools
 import re
 

@@ -1,4 +1,5 @@
 """Compares Klamm's quorum, feature and storage tools with Kafka's, on an Apache Kafka that our tool formatted."""
+
 import pathlib
 import re
 import tempfile
@@ -147,16 +148,14 @@ class QuorumToolsTest(SystemTest):
         with tempfile.TemporaryDirectory() as folder:
             port = reserve_ports(1)[0]
             config, log = pathlib.Path(folder) / "node2.properties", pathlib.Path(folder) / "node2.log"
-            config.write_text(
-                f"""process.roles=controller
+            config.write_text(f"""process.roles=controller
 node.id=2
 controller.quorum.bootstrap.servers={self.broker.controllers}
 controller.listener.names=CONTROLLER
 listeners=CONTROLLER://127.0.0.1:{port}
 compression.type=producer
 log.dirs={folder}/data
-"""
-            )
+""")
             klamm("storage", "format", "-t", CLUSTER_ID, "-c", config, "--no-initial-controllers")
             command = kafka.java("kafka.Kafka", config, log="broker")
             with open(log, "wb") as output, running(*command, stdout=output, stderr=output):

@@ -4,6 +4,7 @@ the same.
 KLAMM_TEST_BOOTSTRAP=HOST:PORT,... runs the same tests on a fresh cluster of Apache Kafka with the nodes 1 to 3 and
 SETTINGS.
 """
+
 import json
 import os
 import pathlib

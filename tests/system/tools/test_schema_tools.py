@@ -1,4 +1,5 @@
 """Records with schemas in tail, send, the console tools and the web console's API, checked with confluent-kafka."""
+
 import base64
 import itertools
 import json

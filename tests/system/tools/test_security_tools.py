@@ -1,4 +1,5 @@
 """Compares the tools for ACLs, quotas and SCRAM users on klamm-broker."""
+
 from klammtest import harness
 from klammtest.broker import KlammCluster
 

@@ -1,4 +1,5 @@
 """Compares the tools for ACLs, quotas and SCRAM users on Apache Kafka."""
+
 from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
 

@@ -1,4 +1,5 @@
 """Tests kafka-server-start.sh -daemon, kafka-server-stop.sh and kafka-run-class.sh."""
+
 import fcntl
 import os
 import pathlib

@@ -1,4 +1,5 @@
 """Kafka's four tools for share groups and ours print the same, and ours accept only what they have printed."""
+
 import json
 import os
 import re

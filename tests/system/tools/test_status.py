@@ -1,4 +1,5 @@
 """Compares klamm status and lag with Kafka's own tools, on the cluster that KLAMM_TEST_CLUSTER selects."""
+
 import re
 import signal
 import subprocess

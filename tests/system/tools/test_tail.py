@@ -1,4 +1,5 @@
 """klamm tail and klamm send, checked with kcat and jq on klamm-broker or Apache Kafka (KLAMM_TEST_CLUSTER)."""
+
 import base64
 import contextlib
 import json

@@ -1,4 +1,5 @@
 """klamm tail and klamm send on clusters that are slow, secured, compacted or partly down."""
+
 import contextlib
 import os
 import pathlib

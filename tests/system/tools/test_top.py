@@ -1,4 +1,5 @@
 """Runs klamm status, top and lag in a terminal, through outages, and with a login."""
+
 import os
 import re
 import signal

@@ -1,4 +1,5 @@
 """Kafka's transactions and dump-log tools work on the transactions of klamm-broker, and ours print the same."""
+
 import re
 
 from klammtest import harness

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Tests the web console's API without a browser, on the kind of cluster in KLAMM_TEST_CLUSTER."""
+
 import base64
 import json
 import os

@@ -2,6 +2,7 @@
 
 Exit codes, committed offsets and stored records are compared with those of Apache Kafka's tools.
 """
+
 import json
 import pathlib
 import random
@@ -97,9 +98,9 @@ class SituationsTest(SystemTest):
                 "verifiable-producer": {"stored": 0},
             }.get(name, {})
         if "<&-" in how.split() and name == "console-producer":
-            different[
-                "stored"
-            ] = 0  # with stdin closed, Java reads the first file it opens as its input, and sends that
+            different["stored"] = (
+                0  # with stdin closed, Java reads the first file it opens as its input, and sends that
+            )
         return different
 
 

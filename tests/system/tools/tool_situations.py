@@ -6,6 +6,7 @@ Kafka's tools against Apache Kafka:
 
     PYTHONPATH=tests/support/python python3 tests/system/tools/tool_situations.py
 """
+
 import itertools
 import json
 import os

@@ -2,6 +2,7 @@
 
 usage: check_crc_instructions.py QEMU [OPTIONS...] UNIT_BASE
 """
+
 import os
 import re
 import subprocess

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Prints the signatures that aws_test.cc expects. Needs: pip install aws-msk-iam-sasl-signer-python==1.0.2"""
+
 import base64
 import datetime
 import os

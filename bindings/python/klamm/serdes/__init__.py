@@ -8,6 +8,7 @@
 
 The modules avro, protobuf and json need the extras klamm[avro], klamm[protobuf] and klamm[json].
 """
+
 from ._http import SchemaRegistryError
 from ._registry import RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 

@@ -1,4 +1,5 @@
 """Converts Avro's logical types. fastavro does most of it, but it rounds decimals and takes a month for 30 days."""
+
 import datetime
 import decimal
 import math

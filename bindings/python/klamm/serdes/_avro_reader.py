@@ -3,6 +3,7 @@
 fastavro's reader is not safe for a topic's data: it overflows the C stack on deep nesting, and believes any count of
 empty items. It also fails on good records if a reader's union names a type that the writer's schema defines in place.
 """
+
 import decimal
 import functools
 import struct

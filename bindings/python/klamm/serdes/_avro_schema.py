@@ -3,6 +3,7 @@
 fastavro's parser refuses schemas that Java accepts and registries hold. It also lets one reference replace the types of
 another.
 """
+
 import contextlib
 import json
 import re

@@ -3,6 +3,7 @@
 fastavro's writer turns 1.7 into the long 1, and "false" into true. Checking a value first costs more than writing it
 here, except in a long array of one primitive type.
 """
+
 import contextlib
 import dataclasses
 import decimal

@@ -5,6 +5,7 @@
 
 A header may also hold an id. Only Protobuf has message indexes.
 """
+
 import abc
 import contextlib
 import functools

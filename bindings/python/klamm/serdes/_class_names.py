@@ -3,6 +3,7 @@
 GeoJSON's Point and LineString, for example, have the same fields. We follow only a model's declared fields. All else in
 the dump is plain data: extras, computed fields, and whatever a custom serializer returns.
 """
+
 import collections
 import functools
 import itertools

@@ -2,6 +2,7 @@
 
 A child would inherit such a lock without the thread that releases it, and all its own requests would hang.
 """
+
 import concurrent.futures
 import contextlib
 import os

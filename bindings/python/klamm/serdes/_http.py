@@ -1,4 +1,5 @@
 """Sends requests to a registry, with logins, retries and failover, and classifies their failures."""
+
 import base64
 import concurrent.futures
 import contextlib

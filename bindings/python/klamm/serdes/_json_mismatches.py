@@ -1,4 +1,5 @@
 """Tells a JSON value that the classes cannot hold from a bad one, by asking whether its schema allows it."""
+
 import contextlib
 import functools
 import itertools

@@ -1,4 +1,5 @@
 """Validates JSON with jsonschema-rs."""
+
 import decimal
 import itertools
 import json

@@ -1,4 +1,5 @@
 """Makes the application's classes from plain values."""
+
 import contextlib
 import decimal
 import enum

@@ -1,4 +1,5 @@
 """Runs the lookups of one serializer or deserializer on other threads, and keeps their results."""
+
 import copy
 import math
 import threading

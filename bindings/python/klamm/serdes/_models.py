@@ -2,6 +2,7 @@
 
 pydantic validates and dumps its own classes, with everything inside them. It is imported only if one appears.
 """
+
 import dataclasses
 import datetime
 import decimal

@@ -1,4 +1,5 @@
 """The registry's API."""
+
 import dataclasses
 import json
 import uuid

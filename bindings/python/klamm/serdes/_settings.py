@@ -1,4 +1,5 @@
 """The configuration keys. They are a subset of the C++ library's, in docs/config/serdes.md."""
+
 import difflib
 import re
 from typing import Any

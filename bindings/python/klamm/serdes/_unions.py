@@ -1,4 +1,5 @@
 """Pairs the classes of a union with its records or enums. Writers and readers use the same pairs."""
+
 import contextlib
 import dataclasses
 import itertools

@@ -1,4 +1,5 @@
 """Avro with a Schema Registry. It needs the extra klamm[avro]."""
+
 import json
 from typing import Any, TypeVar, overload
 
@@ -86,18 +87,15 @@ class AvroDeserializer(SchemaDeserializer[_T]):
     _type = "AVRO"
 
     @overload
-    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: type[_T]):
-        ...
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: type[_T]): ...
 
     @overload
     def __init__(
         self: "AvroDeserializer[Any]", registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None
-    ):
-        ...
+    ): ...
 
     @overload
-    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, from_dict: FromDict[_T] = ...):
-        ...
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, from_dict: FromDict[_T] = ...): ...
 
     def __init__(
         self,

@@ -1,4 +1,5 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
+
 import codecs
 import contextlib
 import enum
@@ -144,16 +145,13 @@ class JsonDeserializer(SchemaDeserializer[_T]):
     _type = "JSON"
 
     @overload
-    def __init__(self, registry: SchemaRegistry, *, into: type[_T]):
-        ...
+    def __init__(self, registry: SchemaRegistry, *, into: type[_T]): ...
 
     @overload
-    def __init__(self: "JsonDeserializer[Any]", registry: SchemaRegistry, *, into: object = None):
-        ...
+    def __init__(self: "JsonDeserializer[Any]", registry: SchemaRegistry, *, into: object = None): ...
 
     @overload
-    def __init__(self, registry: SchemaRegistry, *, from_dict: FromDict[_T]):
-        ...
+    def __init__(self, registry: SchemaRegistry, *, from_dict: FromDict[_T]): ...
 
     def __init__(self, registry: SchemaRegistry, *, into: Any = None, from_dict: FromDict[_T] | None = None):
         super().__init__(registry, into, from_dict)

@@ -1,4 +1,5 @@
 """Protobuf with a Schema Registry. It needs the extra klamm[protobuf]."""
+
 import base64
 import dataclasses
 import re

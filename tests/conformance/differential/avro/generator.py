@@ -1,4 +1,5 @@
 """Makes a random schema, a second version of it by random edits, and values of the first."""
+
 import copy
 import json
 import math

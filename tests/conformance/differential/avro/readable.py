@@ -1,4 +1,5 @@
 """Says how the tools should show a value, with the help of Python's own types."""
+
 import datetime
 import decimal
 import json

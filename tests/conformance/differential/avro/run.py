@@ -5,6 +5,7 @@ Printed schemas, verdicts, bytes, JSON and resolved values must equal Java's, an
 datetime, decimal and uuid. Where the other libraries contradict each other, the report names and counts the kind of
 case. Any other difference fails. fastavro gives no verdicts.
 """
+
 # The peers take and print one line for each pair, with a tab after each column. Bytes are hexadecimal. A resolved value
 # is encoded with the reader's schema. An error starts with "!".
 #   in   for Java: writer, reader, renamed types, and fastavro's bytes of each value

@@ -1,4 +1,5 @@
 """Makes single calls on an interpreter, and tracks its clients. The steps are built from these."""
+
 import contextlib
 import dataclasses
 import time

@@ -2,6 +2,7 @@
 
 Any list of steps is a valid program, so that a failing one can be shrunk: a step that would be a race is skipped.
 """
+
 import collections
 import time
 

@@ -2,6 +2,7 @@
 
 Names that start with $ are topics, groups and transactional ids. Each run replaces the $ with a prefix of its own.
 """
+
 import itertools
 import random
 

@@ -1,4 +1,5 @@
 """The steps that change the group. Between steps it is stable, and its members are the subscribers that have polled."""
+
 import itertools
 
 from calls import Calls, Skipped, ProgramStuck, attempts, pairs, threw

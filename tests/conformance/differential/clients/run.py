@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Runs random programs on Kafka's Java clients and on Klamm's, and compares the result of every step."""
+
 import contextlib
 import itertools
 import pathlib
@@ -150,9 +151,10 @@ def start(options):
     command = kafka.java(pathlib.Path(__file__).with_name("Interpreter.java"), heap="512m")
     with (kafka.SmallKafkaCluster if options.kafka else KlammCluster)(2, BROKER_SETTINGS) as cluster:
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-        with open(cluster.home / "java-clients.log", "wb") as log, subprocess.Popen(
-            command, stderr=log, **pipes
-        ) as jvm:
+        with (
+            open(cluster.home / "java-clients.log", "wb") as log,
+            subprocess.Popen(command, stderr=log, **pipes) as jvm,
+        ):
             cluster.start()
             if not (port := jvm.stdout.readline()):
                 sys.exit(f"the Java interpreter did not start:\n{pathlib.Path(log.name).read_text()}")

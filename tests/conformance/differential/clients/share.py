@@ -3,6 +3,7 @@
 A member may acquire records at any time after a poll. So every step that would give them back first reads to the end.
 Java's member may even acquire more while it holds records, if those arrived just as a poll began.
 """
+
 import collections
 import random
 

@@ -1,4 +1,5 @@
 """Generates random programs for share consumers. share.py has their steps."""
+
 from generator import GROUP, PARTITIONS, TOPICS, Generator
 
 TYPES = ["ACCEPT", "RELEASE", "REJECT", "RENEW"]

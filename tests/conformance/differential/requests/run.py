@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Starts a fresh Apache Kafka, then runs klamm-differential, which sends it and klamm-broker random requests."""
+
 import contextlib
 import subprocess
 import sys

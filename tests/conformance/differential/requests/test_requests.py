@@ -2,6 +2,7 @@
 
 Also checks that it detects brokers configured to differ from Apache Kafka.
 """
+
 import os
 import subprocess
 import sys

@@ -7,6 +7,7 @@ changed. The file ends with a checksum, so that a break cannot be edited in by h
 The types come from the headers, because our builds have no debug information for them. The offsets come from the C
 compiler, and are those of any 64-bit platform.
 """
+
 import argparse
 import hashlib
 import pathlib

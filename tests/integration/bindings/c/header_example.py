@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Prints the example program from the top of klamm.h:  header_example.py HEADER"""
+
 import pathlib
 import re
 import sys

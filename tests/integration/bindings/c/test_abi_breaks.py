@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Changes a copy of the C headers, and checks that check_abi.py notices."""
+
 import pathlib
 import re
 import shutil

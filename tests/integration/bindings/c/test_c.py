@@ -1,4 +1,5 @@
 """Tests the C library from a C program, on klamm-broker and on Apache Kafka (KLAMM_TEST_CLUSTER)."""
+
 import os
 import re
 

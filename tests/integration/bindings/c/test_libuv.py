@@ -1,4 +1,5 @@
 """Runs libuv.c, which pauses and resumes the broker."""
+
 import signal
 
 from klammtest import harness

@@ -1,4 +1,5 @@
 """Tests Admin on a private broker with an authorizer. confluent-kafka checks the effects and the results."""
+
 import asyncio
 import concurrent.futures
 import contextlib

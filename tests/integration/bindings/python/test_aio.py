@@ -1,4 +1,5 @@
 """klamm.aio: order, cancellation and coroutines as listeners."""
+
 import asyncio
 import contextlib
 import contextvars

@@ -1,4 +1,5 @@
 """Bad input, and the type annotations."""
+
 import contextlib
 import copy
 import inspect

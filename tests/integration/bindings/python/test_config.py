@@ -1,4 +1,5 @@
 """Renewed certificates, config providers and librdkafka's keys, with real brokers and the real librdkafka."""
+
 import random
 import shutil
 import sys

@@ -1,4 +1,5 @@
 """The blocking consumer. No commit may cover a record that the application has not finished."""
+
 import contextlib
 import itertools
 import threading

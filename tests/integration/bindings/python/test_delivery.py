@@ -2,6 +2,7 @@
 
 Each test is a coroutine. With a blocking client, it never suspends.
 """
+
 import asyncio
 import concurrent.futures
 import contextlib

@@ -1,4 +1,5 @@
 """Tests the explorer's verdict on programs whose result depends on how long a fault lasts, or on what follows it."""
+
 import json
 import os
 import subprocess

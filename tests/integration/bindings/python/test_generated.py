@@ -1,4 +1,5 @@
 """Compares the generated ctypes layer with the C compiler's view of the headers."""
+
 import ctypes
 import re
 import sys

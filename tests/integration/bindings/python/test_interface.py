@@ -1,4 +1,5 @@
 """The public names: Python exports nothing by accident, and C and Python call things what C++ calls them."""
+
 import ast
 import dataclasses
 import pathlib

@@ -1,4 +1,5 @@
 """Each of four clients writes the same records, and each reads what all have written."""
+
 import asyncio
 import contextlib
 import uuid

@@ -1,4 +1,5 @@
 """Tests klamm.testing through the pytest fixture, with other clients as the application."""
+
 import asyncio
 import concurrent.futures
 import os

@@ -1,4 +1,5 @@
 """Lets Python's clients use each kind of login, with the servers of tests/system/security."""
+
 import asyncio
 import contextlib
 import os

@@ -1,4 +1,5 @@
 """metrics(), which any thread may call at any time."""
+
 import asyncio
 import concurrent.futures
 import contextlib

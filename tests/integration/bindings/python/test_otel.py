@@ -1,4 +1,5 @@
 """klamm.otel, with OpenTelemetry's SDK."""
+
 import asyncio
 import select
 import time

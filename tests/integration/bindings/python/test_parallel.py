@@ -1,4 +1,5 @@
 """ParallelConsumer, on threads and in tasks. The scheduler has its own tests in C++."""
+
 import asyncio
 import collections
 import concurrent.futures

@@ -1,4 +1,5 @@
 """Runs pytest with the plugin, as a user's CI would."""
+
 import contextlib
 import os
 import pathlib

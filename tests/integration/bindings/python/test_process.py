@@ -1,4 +1,5 @@
 """Exit, Ctrl-C, fork, many threads and frozen clocks."""
+
 import concurrent.futures
 import contextlib
 import multiprocessing

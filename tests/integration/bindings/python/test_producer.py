@@ -1,4 +1,5 @@
 """The blocking producer."""
+
 import asyncio
 import concurrent.futures
 import os
@@ -97,8 +98,9 @@ def test_timeouts(kafka):
         producer.close(0.05)
     with pytest.raises(errors.ClosedError):
         producer.send("t", b"")
-    with klamm.Producer(kafka.client_config() | {"max.block.ms": 50}) as other, pytest.raises(
-        TimeoutError, match="'t'"
+    with (
+        klamm.Producer(kafka.client_config() | {"max.block.ms": 50}) as other,
+        pytest.raises(TimeoutError, match="'t'"),
     ):
         other.send("t", b"")
 

@@ -1,4 +1,5 @@
 """The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
+
 import collections
 import dataclasses
 import enum

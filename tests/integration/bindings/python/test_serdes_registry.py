@@ -1,4 +1,5 @@
 """klamm.serdes with a registry that is slow, fails or wants a login, alone and in the clients."""
+
 import asyncio
 import http.server
 import json

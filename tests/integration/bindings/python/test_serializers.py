@@ -1,4 +1,5 @@
 """Functions as serializers and partitioners."""
+
 import asyncio
 import concurrent.futures
 import gc

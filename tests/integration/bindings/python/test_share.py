@@ -1,4 +1,5 @@
 """The share consumer and the admin calls on share groups. With --klamm-bootstrap, most also run on Apache Kafka."""
+
 import asyncio
 import concurrent.futures
 import contextlib

@@ -1,4 +1,5 @@
 """What users read: the docstrings, and the library's messages."""
+
 import builtins
 import inspect
 import re

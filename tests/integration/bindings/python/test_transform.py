@@ -1,4 +1,5 @@
 """consume_transform_produce(), blocking and for asyncio. transform_schedules_test.cc explains the table."""
+
 import collections
 import concurrent.futures
 import contextlib

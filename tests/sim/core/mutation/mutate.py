@@ -15,6 +15,7 @@ A mutant names a source file, the code to replace (-) and its replacement (+). M
 
 The code to replace must occur exactly once. It is compared by tokens, so spaces, line breaks and comments may differ.
 """
+
 import collections
 import functools
 import pathlib

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Checks that a mutant survives comments and reformatting, but not a change to the code."""
+
 import pathlib
 import tempfile
 import unittest

@@ -2,6 +2,7 @@
 
 usage: python_peer.py start|confluent|finish BOOTSTRAP FROM TO
 """
+
 import sys
 
 from opentelemetry import trace

@@ -1,4 +1,5 @@
 """Exchanges orders with confluent-kafka's serializers; see ../README.md."""
+
 import json
 import pathlib
 import subprocess

@@ -1,4 +1,5 @@
 """Exchanges orders with klamm.serdes; see ../README.md."""
+
 import itertools
 import json
 import pathlib

@@ -1,4 +1,5 @@
 """Runs the transaction commands of ../README.md with aiokafka."""
+
 import asyncio
 import sys
 

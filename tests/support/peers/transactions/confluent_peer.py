@@ -1,4 +1,5 @@
 """Runs the transaction commands of ../README.md with confluent-kafka-python."""
+
 import contextlib
 import sys
 

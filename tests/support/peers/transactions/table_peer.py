@@ -1,4 +1,5 @@
 """Runs the commands of TablePeer.java that system.broker.time needs, with confluent-kafka-python. See ../README.md."""
+
 import contextlib
 import sys
 

@@ -2,6 +2,7 @@
 
 usage: upper_case.py BOOTSTRAP INPUT OUTPUT NAME blocking|asyncio [CONSUMER_KEY=VALUE...]
 """
+
 import asyncio
 import sys
 

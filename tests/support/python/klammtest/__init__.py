@@ -5,6 +5,7 @@ broker.py and kafka.py start klamm-broker and Apache Kafka through the interface
     with KlammCluster(nodes=3) as cluster:
         cluster.start()
 """
+
 import importlib
 
 

@@ -1,4 +1,5 @@
 """Starts klamm-broker: as a cluster, as a single node without a properties file, or together with Apache Kafka."""
+
 import contextlib
 import json
 import re

@@ -1,4 +1,5 @@
 """The interface and the shared code of KlammCluster and KafkaCluster."""
+
 import pathlib
 import re
 import shutil

@@ -1,4 +1,5 @@
 """Support for test files: their base class and main(), the cluster that CTest chooses, and sample data."""
+
 import os
 import pathlib
 import random

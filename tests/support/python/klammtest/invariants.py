@@ -13,6 +13,7 @@ group        a partition has one owner at any time; a new owner starts at the gr
 topic        every acknowledged record was read, unchanged; nothing was read that was not sent; no offset was skipped;
              the broker and the members agree on the committed offsets
 """
+
 import collections
 import dataclasses
 

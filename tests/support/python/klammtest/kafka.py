@@ -13,6 +13,7 @@ usage: python3 -m klammtest.kafka COMMAND
 
 With --home, the cluster uses the folder DIR and free ports, and writes its address to DIR/bootstrap.
 """
+
 import contextlib
 import os
 import pathlib

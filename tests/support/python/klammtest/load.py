@@ -1,4 +1,5 @@
 """Runs the clients and the history checker of tests/system/chaos against a cluster."""
+
 import re
 import select
 import subprocess

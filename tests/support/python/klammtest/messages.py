@@ -2,6 +2,7 @@
 
 A field that a request's version lacks is dropped, so one dict serves every version. Tagged fields are included.
 """
+
 import collections
 import functools
 import re
@@ -9,7 +10,6 @@ import struct
 import sys
 
 from .run import ROOT
-
 
 sys.path.append(str(ROOT / "libclient" / "codegen"))
 import kdef_parser  # noqa: E402

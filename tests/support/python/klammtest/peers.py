@@ -1,4 +1,5 @@
 """Fetches and builds other people's programs in build/peers. A peer that is already there is not fetched again."""
+
 import argparse
 import hashlib
 import os

@@ -1,4 +1,5 @@
 """A TCP link on the loopback interface that a test can cut, reset or make forget its connections."""
+
 import contextlib
 import socket
 import struct

@@ -1,4 +1,5 @@
 """Finds and runs programs, waits for conditions, and reserves ports."""
+
 import contextlib
 import os
 import pathlib

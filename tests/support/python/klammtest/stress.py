@@ -1,4 +1,5 @@
 """The command line that the Python runners of `./dev stress` share."""
+
 import argparse
 import concurrent.futures
 

@@ -1,4 +1,5 @@
 """Reads the tables in support/tables, which the C++ and the Python tests share."""
+
 import json
 from pathlib import Path
 

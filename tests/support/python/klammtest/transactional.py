@@ -1,6 +1,7 @@
 """Shared by the tests that run transactions: clusters at a given transaction.version, the peers of
 tests/support/peers/transactions, and their checks.
 """
+
 import select
 import subprocess
 import tempfile

@@ -1,4 +1,5 @@
 """Starts the web console, calls its API, and opens it in Chromium."""
+
 import contextlib
 import json
 import shutil

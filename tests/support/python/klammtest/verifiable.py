@@ -1,4 +1,5 @@
 """Runs Java and Klamm verifiable clients as processes, and reads their output as it arrives."""
+
 import collections
 import contextlib
 import json

@@ -1,4 +1,5 @@
 """HTTP calls to servers on this machine. They ignore the environment's proxy."""
+
 import contextlib
 import http.client
 import urllib.request

@@ -2,6 +2,7 @@
 
 It shares only the schema with Klamm, so that a client under test never prepares or checks its own run.
 """
+
 import socket
 import struct
 import time

@@ -1,4 +1,5 @@
 """The programs to explore, and what each promises. steps.sh runs the commands, and defines their functions."""
+
 import dataclasses
 import pathlib
 import shlex

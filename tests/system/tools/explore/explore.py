@@ -3,6 +3,7 @@
 
 The explorer must find each bug, by the faults that cases.py names. A correct program must have no finding.
 """
+
 import argparse
 import json
 import os

@@ -1,4 +1,5 @@
 """Copies the topic orders to invoices with confluent-kafka, three records at a time:  confluent_billing.py VARIANT"""
+
 import os
 import sys
 

@@ -2,6 +2,7 @@
 
 With asyncio, it retries through topics. It prints only the first five words of the event `done`.
 """
+
 import asyncio
 import os
 import signal

@@ -2,6 +2,7 @@
 
 It exits when the service has committed all orders, or with an error when the health check fails.
 """
+
 import json
 import os
 import time
