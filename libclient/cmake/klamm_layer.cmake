@@ -99,11 +99,21 @@ function(klamm_use_precompiled target owner)
   set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM ${owner})
 endfunction()
 
+# On x86, -O2 implies these options since GCC 13. Unless -O1 and -Og have them too, GCC rejects the headers precompiled with -O2.
+set(klamm_options_of_o2 "")
+if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  include(CheckCXXCompilerFlag)
+  check_cxx_compiler_flag(-munroll-only-small-loops KLAMM_UNROLLS_SMALL_LOOPS)
+  if(KLAMM_UNROLLS_SMALL_LOOPS)
+    set(klamm_options_of_o2 -munroll-only-small-loops -mvzeroupper)
+  endif()
+endif()
+
 # klamm_optimize_less(TARGET [HOT_SOURCES...]): for code that runs per request or less often. In the release preset, GCC compiles it
 # with -O1, which saves a quarter of the time. HOT_SOURCES keep -O2. Other compilers and build types are unaffected.
 function(klamm_optimize_less target)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND KLAMM_PRECOMPILE)
-    target_compile_options(${target} PRIVATE -O1)
+    target_compile_options(${target} PRIVATE -O1 -Wno-maybe-uninitialized)  # with -O1, GCC 16 warns about an empty std::optional
     set_property(SOURCE ${ARGN} APPEND PROPERTY COMPILE_OPTIONS -O2)
   endif()
 endfunction()
@@ -121,7 +131,7 @@ function(klamm_compile_settings target)
                                              POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
                                              UNITY_BUILD "${KLAMM_UNITY_BUILD}" UNITY_BUILD_BATCH_SIZE 20)
   set_property(GLOBAL APPEND PROPERTY KLAMM_TARGETS ${target})
-  target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wno-missing-field-initializers
+  target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wno-missing-field-initializers ${klamm_options_of_o2}
                          $<$<CXX_COMPILER_ID:Clang,AppleClang>:-Wthread-safety>
                          $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)  # GCC takes the sources of a unity build for headers
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND KLAMM_PRECOMPILE)  # GCC then collects its garbage less often

@@ -66,7 +66,9 @@ Result<Frame> readFrame(const DeserializationContext& context, BytesView data) {
 
 Result<SchemaTag> SchemaTag::of(const RegisteredSchema& schema, WireForm form,
                                 std::span<const std::int32_t> messagePath) {
-  SchemaTag tag{form, {form == WireForm::Prefix ? kIdMagic : kGuidMagic}};
+  SchemaTag tag{form, {}};
+  tag.bytes.reserve(kGuidSize);  // otherwise GCC 16 wrongly warns that the id exceeds the vector
+  tag.bytes.push_back(form == WireForm::Prefix ? kIdMagic : kGuidMagic);
   ByteWriter writer(tag.bytes);
   if (form == WireForm::Prefix) {
     writer.write(schema.id);
