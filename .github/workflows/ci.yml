@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: debian:12
+      image: python:3.15-bookworm  # Debian 12
       # Tests put clusters in network namespaces, and the sanitizers turn off address randomization. --init reaps killed brokers.
       options: --privileged --init
     env:
@@ -25,9 +25,8 @@ jobs:
       CCACHE_MAXSIZE: 1G
       LANG: C.UTF-8
     steps:
-      - name: Install Git
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+      - uses: ./.github/actions/languages
       - uses: actions/cache@v4
         with:
           path: /ccache

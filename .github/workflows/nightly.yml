@@ -28,16 +28,15 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
-      image: debian:12
+      image: python:3.15-bookworm
       options: --privileged --init  # as in ci.yml
     env:
       LANG: C.UTF-8
     steps:
-      - name: Install Git
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0  # clang-tidy checks the sources of the latest commits
+      - uses: ./.github/actions/languages
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

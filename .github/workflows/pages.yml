@@ -16,12 +16,10 @@ jobs:
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 45
-    container: debian:12
+    container: python:3.15-bookworm
     env:
       LANG: C.UTF-8
     steps:
-      - name: Install Git
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ./dev docs site

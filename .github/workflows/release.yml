@@ -24,13 +24,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     container: &debian
-      image: debian:12
+      image: python:3.15-bookworm
       options: --privileged --init  # the tests mount file systems in a chroot
       env:
         LANG: C.UTF-8
     steps: &linux-steps
-      - name: Install Git and Python
-        run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates python3
       - uses: actions/checkout@v4
       - uses: mamba-org/setup-micromamba@v2
         with:
