@@ -26,6 +26,8 @@ foreach(example ${examples})
   add_dependencies(example_programs ${example})
 endforeach()
 klamm_use_application_asio(asio-server)
+# GCC 16 inlines the operator new of Asio 1.22's coroutines, and then warns that their operator delete does not match it.
+target_compile_options(asio-server PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 if(KLAMM_BUILD_BINDINGS)
   foreach(example c-producer c-consumer)
     add_subdirectory(${example})
