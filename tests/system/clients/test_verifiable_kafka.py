@@ -8,8 +8,6 @@ from test_verifiable import Pairings
 
 
 class VerifiableOnApacheKafkaTest(Pairings, SystemTest):
-    fields = set  # test_verifiable.py compares their order
-
     @classmethod
     def start_broker(cls):
         return cls.enterClassContext(SmallKafkaCluster()).start()
