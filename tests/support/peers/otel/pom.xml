@@ -7,7 +7,7 @@
       <groupId>io.opentelemetry.instrumentation</groupId><artifactId>opentelemetry-kafka-clients-2.6</artifactId><version>2.34.0-alpha</version>
     </dependency>
     <dependency>
-      <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-sdk</artifactId><version>1.69.1</version>
+      <groupId>io.opentelemetry</groupId><artifactId>opentelemetry-sdk</artifactId><version>1.68.0</version>  <!-- The instrumentation fails with a later one. -->
     </dependency>
   </dependencies>
 </project>

@@ -17,7 +17,8 @@ from .run import PEERS, ROOT
 
 SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.2"
-SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.16.0 jsonschema-rs==0.68.0"
+# fastavro 1.16 refuses a fixed type of size 0, which Java allows and conformance.differential.avro covers.
+SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0 jsonschema-rs==0.68.0"
 SERDES = "fastavro==1.16.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy==2.6.0 confluent-kafka[avro]"
 SERDES_TYPES = "fastavro==1.16.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4"  # for mypy
 AIOKAFKA = "aiokafka==0.15.0"
