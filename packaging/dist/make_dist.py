@@ -113,10 +113,13 @@ def bundle(tree, top, extension):
     run(TOOLS / "patchelf", "--set-rpath", "$ORIGIN/lib", extension)
 
 
+def is_portable(tree):
+    return pathlib.Path(cached(tree, "CMAKE_AR")).parent.resolve().is_relative_to(CONDA.resolve())
+
+
 def add_licences_and_sbom(tree, info):
     libraries = list(bundled.web_libraries())
-    # Other trees use the system's libraries, for which there is no list.
-    if pathlib.Path(cached(tree, "CMAKE_AR")).parent.resolve().is_relative_to(CONDA.resolve()):
+    if is_portable(tree):  # other trees use the system's libraries, for which there is no list
         libraries += bundled.native_libraries(tree)
     bundled.write_licences(libraries, info / "licenses")
     bundled.write_sbom(libraries, cached(tree, "CMAKE_PROJECT_VERSION"), info / "sboms" / SBOM)
@@ -131,8 +134,18 @@ def make_archive(top, info):
     return archive
 
 
-def make_wheel(top, package, info):
-    """Packs the wheel, and gives it the platform tag that auditwheel derives from its symbols."""
+def platform_tag(tree, wheel):
+    """Returns the tag that auditwheel derives from the wheel's symbols."""
+    output = run(TOOLS / "auditwheel", "show", "--json", wheel)
+    audit = json.loads(output)
+    if needed := re.fullmatch(r"manylinux_2_(\d+)_(.*)", audit["overall_tag"]):
+        return f"manylinux_2_{max(int(needed[1]), 28)}_{needed[2]}"  # nothing older than glibc 2.28 is tested
+    if is_portable(tree) or audit["external_libs"]:
+        sys.exit(f"the wheel is not portable:\n{output}")
+    return audit["overall_tag"]  # the libstdc++ of a system's compiler can be newer than any manylinux
+
+
+def make_wheel(tree, top, package, info):
     work, files = top.parent, [top / name for name in (*PROGRAMS, C_LIBRARY)]
     files += [top / "lib" / name for name in libraries_of(files) if name.startswith("libklamm-")]
     for path in files:
@@ -142,11 +155,7 @@ def make_wheel(top, package, info):
     shutil.copytree(sources, package, ignore=shutil.ignore_patterns("__pycache__", ".*"), dirs_exist_ok=True)
     run(TOOLS / "wheel", "pack", "--dest-dir", work, info.parent)
     (wheel,) = work.glob("*.whl")
-    audit = run(TOOLS / "auditwheel", "show", "--json", wheel)
-    needed = re.fullmatch(r"manylinux_2_(\d+)_(.*)", json.loads(audit)["overall_tag"])
-    if not needed:
-        sys.exit(f"the wheel is not portable:\n{audit}")
-    tag = f"manylinux_2_{max(int(needed[1]), 28)}_{needed[2]}"  # nothing older than glibc 2.28 is tested
+    tag = platform_tag(tree, wheel)
     run(TOOLS / "abi3audit", "--strict", "--assume-minimum-abi3", "3.11", package / EXTENSION)
     return work / run(TOOLS / "wheel", "tags", "--platform-tag", tag, wheel).strip()
 
@@ -168,7 +177,7 @@ def main():
         with contextlib.redirect_stdout(None):
             info = package.parent / prepare_metadata_for_build_wheel(str(package.parent))
         add_licences_and_sbom(tree, info)
-        for made in (make_wheel(top, package, info), make_archive(top, info)):
+        for made in (make_wheel(tree, top, package, info), make_archive(top, info)):
             print(f"{made.stat().st_size / 1e6:5.1f} MB  {pathlib.Path(sys.argv[2]) / made.name}")
             shutil.move(made, output)
 

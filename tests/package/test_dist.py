@@ -122,7 +122,7 @@ python3 -m venv --system-site-packages venv
 """
 
 WHEEL = r"""
-venv/bin/python3 -m pip install -q --no-index klamm-*-cp311-abi3-manylinux_*.whl
+venv/bin/python3 -m pip install -q --no-index klamm-*-cp311-abi3-*.whl
 test -s venv/lib/*/site-packages/klamm-*.dist-info/licenses/packaging/NOTICES.txt
 only_bundled venv/lib/*/site-packages/klamm/{_native.abi3.so,bin/*}
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
