@@ -185,8 +185,10 @@ def check_c(installed, work):
                 expect(("-z,nodelete" in link) == bool(kind), f"a plug-in with the archives must stay loaded: {link}")
 
 
-# Folders of /usr/include that belong to the compiler, the C library and the kernel.
-SYSTEM = re.compile(r"/usr/(lib|include/(c\+\+|linux|asm-generic|[a-z0-9_]+-linux-gnu)|lib/gcc)/|/usr/include/[^/]+$")
+# The folders that belong to the compiler, the C library and the kernel. GCC can be installed anywhere.
+SYSTEM = re.compile(
+    r"(.*/lib/gcc|/usr/lib|/usr/include/(linux|asm-generic|\w+-linux-gnu)|.*/include/c\+\+)/|/usr/include/[^/]+$"
+)
 
 
 def expect_one_error_before_cxx20(installed, source):

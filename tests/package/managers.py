@@ -52,7 +52,6 @@ tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": "-O0"}
 cmake/3.25.1
 [platform_requires]
 """
-# With equal flags, ccache serves vcpkg's second build.
 VCPKG_TRIPLET = """
 include("$ENV{VCPKG_ROOT}/triplets/x64-linux.cmake")
 set(VCPKG_CMAKE_CONFIGURE_OPTIONS -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_CXX_FLAGS_RELEASE=-O0
@@ -122,7 +121,8 @@ def check(prepare, work):
 
     output = run("bash", "-ec", commands, cwd=project, slow_after=1500)
     expect(output.endswith("stored tea\n"), output)
-    expect(not re.search(r"post-build check problem|WARN:|CMake Warning", output), output)
+    # CMake 4 warns about vcpkg's own scripts.
+    expect(not re.search(r"post-build check problem|WARN:|CMake Warning(?!.* at (.*/)?scripts/)", output), output)
 
 
 def main(words):
