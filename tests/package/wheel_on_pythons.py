@@ -20,8 +20,7 @@ TESTS = ROOT / "tests" / "integration" / "bindings" / "python"
 def requirements():
     """Joins the packages of the tests' usual environments. The last version counts, if they pin different ones."""
     lists = [python().parents[1] / ".complete" for python in (peers.pytest, peers.otel_python, peers.schemas)]
-    pins = {re.match(r"[\w-]+", word)[0]: word for path in lists for word in path.read_text().split()}
-    return (pins | {"numpy": "numpy"}).values()  # the pinned NumPy does not run on the oldest Python
+    return {re.match(r"[\w-]+", word)[0]: word for path in lists for word in path.read_text().split()}.values()
 
 
 def install(wheel, version, work):

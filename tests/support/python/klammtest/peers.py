@@ -19,7 +19,8 @@ SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.2"
 # fastavro 1.16 refuses a fixed type of size 0, which Java allows and conformance.differential.avro covers.
 SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0 jsonschema-rs==0.68.0"
-SERDES = "fastavro==1.16.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy==2.6.0 confluent-kafka[avro]"
+# Python 3.11 needs an older NumPy.
+SERDES = "fastavro==1.16.0 protobuf==7.37.1 jsonschema-rs==0.68.0 pydantic==2.14.4 numpy<=2.6.0 confluent-kafka[avro]"
 SERDES_TYPES = "fastavro==1.16.0 types-protobuf==7.37.0.20261227 jsonschema-rs==0.68.0 pydantic==2.14.4"  # for mypy
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
@@ -305,10 +306,8 @@ def go_command():
     major, minor = map(int, re.search(r"go(\d+)\.(\d+)", version).groups())
     if (major, minor) >= (1, 21):
         return "go", environment  # fetches a newer toolchain by itself when it has to
-    home = PEERS / "go"
-    home.mkdir(parents=True, exist_ok=True)
-    if not (home / ".complete").exists():
-        print("peers: fetching a newer Go toolchain", file=sys.stderr)
+
+    def fetch(home):
         download = subprocess.run(
             ["go", "mod", "download", "-json", GO_TOOLCHAIN],
             check=True,
@@ -318,12 +317,12 @@ def go_command():
             cwd=PEERS,
         ).stdout
         source = re.search(r'"Dir": "([^"]+)"', download).group(1)
-        shutil.rmtree(home, ignore_errors=True)
-        shutil.copytree(source, home)
+        shutil.copytree(source, home, dirs_exist_ok=True)
         run("chmod", "-R", "u+w", home)
         for program in [*home.glob("bin/*"), *home.glob("pkg/tool/*/*")]:
             program.chmod(0o755)
-        (home / ".complete").touch()
+
+    home = fetch_once("go", GO_TOOLCHAIN, fetch)
     return str(home / "bin" / "go"), {**environment, "GOTOOLCHAIN": "local", "GOROOT": str(home)}
 
 
