@@ -121,8 +121,8 @@ def check(prepare, work):
 
     output = run("bash", "-ec", commands, cwd=project, slow_after=1500)
     expect(output.endswith("stored tea\n"), output)
-    # CMake 4 warns about vcpkg's own scripts.
-    expect(not re.search(r"post-build check problem|WARN:|CMake Warning(?!.* at (.*/)?scripts/)", output), output)
+    ours = re.sub(r"CMake Warning.*/vcpkg(_find_acquire_program)?\.cmake:", "", output)  # CMake 4 dislikes these two
+    expect(not re.search(r"post-build check problem|WARN:|CMake Warning", ours), output)
 
 
 def main(words):

@@ -5,13 +5,12 @@ import signal
 import socket
 import tempfile
 import time
-from unittest import mock
 
 from klammtest import harness, invariants, kafka
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest, create_served_topic, run_tool
 from klammtest.invariants import Partition
-from klammtest.run import BIN, PEERS, klamm, run
+from klammtest.run import BIN, klamm, run
 from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets
 
 RECORDS = 2_000
@@ -267,8 +266,6 @@ class WrongCallsTest(SystemTest):
 class VerifiableOnKlammBrokerTest(Pairings, SystemTest):
     @classmethod
     def start_broker(cls):
-        # These cases compare the order of JSON fields, which the class archive would change.
-        cls.enterClassContext(mock.patch.object(kafka, "CLASS_ARCHIVE", PEERS / "no-archive"))
         return cls.enterClassContext(KlammBroker()).start()
 
 

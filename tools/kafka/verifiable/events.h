@@ -26,7 +26,7 @@ struct ConsumedRange {
   std::int64_t maxOffset = 0;
 };
 
-/// Writes and flushes one complete line per event, with Kafka's field names and order:
+/// Writes and flushes one complete line per event, with Kafka's field names:
 ///
 ///     {"timestamp":1795268309652,"name":"producer_send_success","key":null,"value":"0","offset":0,"topic":"t",
 ///         "partition":0}
