@@ -142,7 +142,7 @@ cmake -S klamm-$version -B from-sources -G Ninja -DKLAMM_BUILD_TESTS=OFF &>cmake
 
 # Continues RELEASE.
 SOURCES = r"""
-echo "pip compiles the source distribution: about 10 minutes on two cores"
+echo "pip compiles the source distribution: 10 to 25 minutes on two cores"
 venv/bin/python3 -m pip install klamm-$version.tar.gz &>pip.log
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
 """
