@@ -27,17 +27,18 @@ def output_of(*command):
 
 
 def unpack_arm64(packages):
-    packages = [*packages, f"libstdc++-{output_of('g++', '-dumpversion').strip()}-dev"]
-
     def fetch(root):
         state = root / "apt"
         for name in "lists", "archives":
             (state / name / "partial").mkdir(parents=True)
         options = [f"Dir::State={state}", f"Dir::Cache={state}", "Dir::State::status=/dev/null", "Debug::NoLocking=1"]
         options += ["APT::Architecture=arm64", "APT::Architectures=arm64"]
-        apt = ["apt-get", "-qq", *(f"--option={option}" for option in options)]
+        options = [f"--option={option}" for option in options]
+        apt = ["apt-get", "-qq", *options]
         run(*apt, "update")
-        run(*apt, "install", "--download-only", "--no-install-recommends", *packages)
+        # The g++ in PATH may be one that Debian does not have.
+        gcc = re.search(r"Depends: g\+\+-(\d+)", output_of("apt-cache", *options, "depends", "g++"))[1]
+        run(*apt, "install", "--download-only", "--no-install-recommends", *packages, f"libstdc++-{gcc}-dev")
         for package in state.glob("archives/*.deb"):
             run("dpkg-deb", "--extract", package, root)
         shutil.rmtree(state)
