@@ -37,7 +37,7 @@ def unpack_arm64(packages):
         apt = ["apt-get", "-qq", *options]
         run(*apt, "update")
         # The g++ in PATH may be one that Debian does not have.
-        gcc = re.search(r"Depends: g\+\+-(\d+)", output_of("apt-cache", *options, "depends", "g++"))[1]
+        gcc = re.search(r"\bg\+\+-(\d+)", output_of("apt-cache", *options, "depends", "g++"))[1]
         run(*apt, "install", "--download-only", "--no-install-recommends", *packages, f"libstdc++-{gcc}-dev")
         for package in state.glob("archives/*.deb"):
             run("dpkg-deb", "--extract", package, root)

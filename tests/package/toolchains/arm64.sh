@@ -15,7 +15,7 @@ show_help_if_asked "$@"
 KLAMM_ENV=system  # the ARM64 libraries are Debian's
 select_toolchain
 read -ra libraries <<<"$(debian_packages build | tr ' ' '\n' | grep -e '-dev$' | grep -v ^python | tr '\n' ' ')"
-install_packages build gcc qemu
+install_packages build qemu
 python3 packaging/cross/prepare.py arm64 "${libraries[@]}"
 if [ $# -gt 0 ]; then
   export CTEST_PARALLEL_LEVEL=${CTEST_PARALLEL_LEVEL:-$(count_processors)}  # emulated tests compute more than they wait
