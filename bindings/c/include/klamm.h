@@ -404,6 +404,9 @@ KLAMM_API int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_pa
  * succeeds with no records. It also does so, at once, if it only passed transaction markers or aborted records; see
  * klamm_records_next_offsets(). Returns KLAMM_WAKEUP after klamm_consumer_wakeup().
  *
+ * Unless enable.auto.commit is false, it finishes the records of the last poll that you have read, and returns the
+ * others again. It finishes all if you have read none, or if another thread has begun to read and not freed them.
+ *
  * Also runs pending rebalances and their listener, commit callbacks and auto commit. A consumer that does not poll
  * for max.poll.interval.ms leaves its group. */
 KLAMM_API int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
@@ -412,6 +415,8 @@ KLAMM_API int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeou
 KLAMM_API size_t klamm_records_count(const klamm_records_t* records);
 /* Reads up to `capacity` records into `rows`. Sets *count to the number read, which is 0 at the end. `capacity` must
  * be at least 1, and rows[0].struct_size must be set. A failed call reads nothing.
+ *
+ * Each call finishes the rows of the call before it. Automatic commits cover only finished records, so read to the end.
  *
  *     klamm_consumer_record_t record = {.struct_size = sizeof record};
  *     size_t count = 0;
@@ -491,8 +496,9 @@ KLAMM_API int32_t klamm_consumer_paused(klamm_consumer_t* consumer, klamm_partit
 /* Interrupts the current blocking call, or the next one, with KLAMM_WAKEUP. Safe to call from any thread or a signal
  * handler. Does nothing for NULL. */
 KLAMM_API void klamm_consumer_wakeup(klamm_consumer_t* consumer);
-/* Closes the consumer: commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Returns
- * within `timeout_ms` even if the network fails. KLAMM_DEFAULT_TIMEOUT means 30 s. It is safe to close twice. */
+/* Closes the consumer: commits the finished records if enable.auto.commit is true, leaves the group and stops the I/O
+ * thread. Returns within `timeout_ms` even if the network fails. KLAMM_DEFAULT_TIMEOUT means 30 s. It is safe to close
+ * twice. */
 KLAMM_API int32_t klamm_consumer_close(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_error_t** error);
 
 enum {

@@ -3,8 +3,8 @@
  * A share group is a work queue: many members take records from the same partition. The broker locks each delivered
  * record for its member, by default for 30 s, and delivers it again unless the member acknowledges it in that time.
  *
- * With share.acknowledgement.mode=implicit, the default, the next poll or commit accepts all records of the last poll,
- * whether or not you have read them. To stop early, close or free the consumer instead: that accepts nothing. With
+ * With share.acknowledgement.mode=implicit, the default, the next poll or commit accepts the records that you have
+ * read, and the next poll returns the others; see klamm_consumer_poll(). Closing accepts nothing. With
  * share.acknowledgement.mode=explicit, call klamm_share_consumer_acknowledge() for each record. */
 #ifndef KLAMM_SHARE_H
 #define KLAMM_SHARE_H

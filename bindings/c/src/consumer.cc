@@ -90,7 +90,7 @@ int32_t klamm_consumer_new(const klamm_config_t* config, klamm_consumer_t** cons
 
 void klamm_consumer_free(klamm_consumer_t* consumer) {
   if (!c::isA(consumer) || consumer->callbackDepth != 0) return;
-  // Unlike the destructor, this also commits in an exit handler.
+  // The listener may call the consumer, so it must run before the handle is destroyed.
   static_cast<void>(klamm_consumer_close(consumer, KLAMM_DEFAULT_TIMEOUT, nullptr));
   delete consumer;
 }
@@ -167,9 +167,9 @@ int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_reco
     if (records == nullptr || (*records != nullptr && !c::isA(*records)))
       return c::illegalArgument("records must point to NULL or to an earlier result");
     auto created = *records == nullptr ? std::make_unique<klamm_records>() : nullptr;
-    klamm_records& result = created ? *created : **records;
-    result.clear();
-    if (Error failure = consumer->backend->poll(Millis(0), result.fetched, {.maxRecords = limit, .onlyTakes = true}))
+    klamm_records& taken = created ? *created : **records;
+    taken.clear();
+    if (Error failure = consumer->backend->poll(Millis(0), taken.result, {.maxRecords = limit, .onlyTakes = true}))
       return failure;
     if (created) *records = created.release();
     return {};

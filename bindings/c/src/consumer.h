@@ -50,7 +50,7 @@ template <class Consumer>
   return guarded(consumer, error, [&]() -> Error {
     if (records == nullptr) return illegalArgument("the output pointer for the records is NULL");
     auto polled = std::make_unique<klamm_records>();
-    if (Error failure = consumer->backend->poll(millis(timeout), polled->fetched)) return failure;
+    if (Error failure = consumer->backend->poll(millis(timeout), polled->result)) return failure;
     *records = polled.release();
     return {};
   });

@@ -8,36 +8,49 @@
 using namespace klamm;
 
 void klamm_records::clear() noexcept {
-  fetched.partitions.clear();
-  fetched.runs.clear();
-  fetched.owners.clear();
-  fetched.count = 0;
+  result = {};
+  otherReader = {};
+  pollingThread = std::this_thread::get_id();
+  rewind();
+}
+
+void klamm_records::rewind() noexcept {
   partition = 0;
+  readInPartition = 0;
+  firstInHand = 0;
   leftInRun = -1;
+}
+
+void klamm_records::raise(detail::Mark detail::LoopProgress::* mark) const noexcept {
+  const auto all = partitions();
+  for (std::size_t i = firstInHand; i <= partition && i < all.size(); ++i)
+    (all[i].loop.*mark).raise(i == partition ? readInPartition : all[i].count);
 }
 
 bool klamm_records::findRun() noexcept {
   while (leftInRun <= 0) {
-    if (partition == fetched.partitions.size()) return false;
-    const detail::PartitionRun& here = fetched.partitions[partition];
+    if (partition == partitions().size()) return false;
+    const detail::PartitionRun& here = result->fetched.partitions[partition];
     run = leftInRun < 0 ? here.firstRun : run + 1;
     if (run == here.firstRun + here.runCount) {
       ++partition;
+      readInPartition = 0;
       leftInRun = -1;
       continue;
     }
-    at = fetched.runs[run].first;
-    leftInRun = fetched.runs[run].count;
+    at = result->fetched.runs[run].first;
+    leftInRun = result->fetched.runs[run].count;
   }
   return true;
 }
 
 klamm_consumer_record_t klamm_records::next() noexcept {
-  const detail::RecordRun& from = fetched.runs[run];
-  const TopicPartition& of = *fetched.partitions[partition].partition;
+  const detail::RecordRun& from = result->fetched.runs[run];
+  const TopicPartition& of = *result->fetched.partitions[partition].partition;
   const detail::RawRecord raw = detail::decodeRecord(from, at);
   at = raw.end;
   --leftInRun;
+  ++readInPartition;
   klamm_consumer_record_t row;
   row.struct_size = sizeof row;
   row.topic = of.topic.c_str();
@@ -57,19 +70,27 @@ klamm_consumer_record_t klamm_records::next() noexcept {
   return row;
 }
 
-size_t klamm_records_count(const klamm_records_t* records) { return c::isA(records) ? records->fetched.count : 0; }
+size_t klamm_records_count(const klamm_records_t* records) {
+  return c::isA(records) && records->result ? records->result->fetched.count : 0;
+}
 
 int32_t klamm_records_read(klamm_records_t* records, klamm_consumer_record_t* rows, size_t capacity, size_t* count,
                            klamm_error_t** error) {
   return c::guarded(records, error, [&] {
-    return c::fillRows(rows, capacity, count, [&] { return records->findRun(); }, [&] { return records->next(); });
+    if (!records->otherReader && records->pollingThread != std::this_thread::get_id())
+      records->otherReader = decltype(records->otherReader)(records->result.get());
+    // Asking for more finishes the rows of the last call.
+    records->raise(&detail::LoopProgress::passed);
+    records->firstInHand = records->partition;
+    Error failure =
+        c::fillRows(rows, capacity, count, [&] { return records->findRun(); }, [&] { return records->next(); });
+    records->raise(&detail::LoopProgress::reached);
+    return failure;
   });
 }
 
 void klamm_records_rewind(klamm_records_t* records) {
-  if (!c::isA(records)) return;
-  records->partition = 0;
-  records->leftInRun = -1;
+  if (c::isA(records)) records->rewind();
 }
 
 int32_t klamm_records_next_offsets(const klamm_records_t* records, klamm_partitions_t** offsets,
@@ -77,7 +98,7 @@ int32_t klamm_records_next_offsets(const klamm_records_t* records, klamm_partiti
   return c::guarded(records, error, [&]() -> Error {
     if (offsets == nullptr) return c::illegalArgument("the output pointer for the offsets is NULL");
     auto list = std::make_unique<klamm_partitions>();
-    for (const detail::PartitionRun& of : records->fetched.partitions) c::add(*list, *of.partition, of.next);
+    for (const detail::PartitionRun& of : records->partitions()) c::add(*list, *of.partition, of.next);
     *offsets = list.release();
     return {};
   });

@@ -105,8 +105,8 @@ auto asyncClose(Producer<K, V>& producer, Token&& token) {
 /// callbacks run on the handler's executor meanwhile. It fails where Consumer::poll() would throw, also after a later
 /// unsubscribe() or wakeup(). Do not move the consumer while this is pending.
 ///
-/// The records are unfinished until the next poll, a commit that covers them, or asyncClose(). Until then, close() and
-/// the destructor commit nothing and report the partitions as lost, because the loop may have stopped halfway.
+/// With manual commits, close() and the destructor report the partitions as lost until the next poll or a commit that
+/// covers the records, because the event loop may have stopped halfway.
 ///
 /// A cancelled poll has taken no records. If the result is destroyed before any of its methods was called, as Asio's
 /// `||` operator may do, the next poll returns its records again. That operator also hides errors, so prefer `timeout`.
@@ -134,8 +134,7 @@ auto asyncCommit(Consumer<K, V>& consumer, Token&& token) {
   return detail::adapt<>(start, std::forward<Token>(token));
 }
 
-/// Like Consumer::close(), but it finishes the last records, and the listener may extend its revocation. Ignores
-/// cancellation. Call it only once your loop has handled those records, because an automatic commit covers them.
+/// Like Consumer::close(), but the listener may extend its revocation. Ignores cancellation.
 template <class K, class V, class Token>
 auto asyncClose(Consumer<K, V>& consumer, const CloseOptions& options, Token&& token) {
   return detail::closeWhenReady(consumer, options, std::forward<Token>(token));

@@ -79,7 +79,7 @@ class Consumer {
   /// Closes this consumer as the destructor does, then takes over `other`.
   Consumer& operator=(Consumer&& other) noexcept;
 
-  /// Calls close() with the default timeout, but commits nothing during an exception or exit(). Never throws.
+  /// Calls close() with the default timeout. Never throws.
   ~Consumer() = default;
 
   /// Subscribes to topics as a group member. Replaces any previous subscription. An empty list unsubscribes.
@@ -119,6 +119,9 @@ class Consumer {
   /// Returns up to max.poll.records records. Blocks until a position advances, `timeout` expires or `stop` is
   /// requested. The result is empty if positions only passed transaction markers or aborted records; see nextOffsets().
   /// Also runs pending rebalances and their listeners, commit callbacks and auto commit.
+  ///
+  /// Unless enable.auto.commit is false, it first returns the records that the last loop did not reach; see
+  /// ConsumerRecords.
   ///
   /// If a record cannot be deserialized, returns the records before it. The next call throws
   /// RecordDeserializationException. May also throw NoOffsetForPartitionException, OffsetOutOfRangeException,
@@ -231,13 +234,14 @@ class Consumer {
   /// commitSync() still makes one attempt, and close() waits for it.
   void wakeup() noexcept;
 
-  /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`,
-  /// but no step waits for a broker for longer than request.timeout.ms. The commit leaves a third of `timeout`, at most
-  /// 2 s, for leaving the group. So do a listener's calls without a timeout, but each gets at least 1 s.
+  /// Commits the finished records if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for
+  /// up to `timeout`, but no step waits for a broker for longer than request.timeout.ms. The commit leaves a third of
+  /// `timeout`, at most 2 s, for leaving the group. So do a listener's calls without a timeout, but each gets at least
+  /// 1 s.
   ///
-  /// While an exception unwinds the stack, it commits nothing, because some polled records may not have been processed.
-  /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException. The same holds while the
-  /// records of an asyncPoll() are unfinished; see <klamm/asio.h>.
+  /// An exception that is unwinding the stack may come from work on records that a loop has only gathered. So the last
+  /// poll then counts as unfinished, unless the exception has interrupted its loop. With manual commits, the listener
+  /// gets onPartitionsLost() during any exception, and its commits throw CommitFailedException.
   void close(Millis timeout = std::chrono::seconds(30));
   /// Like close(timeout), but also chooses whether the member leaves its group:
   ///
@@ -405,11 +409,11 @@ std::vector<std::string> Consumer<K, V>::subscription() const {
 
 template <class K, class V>
 ConsumerRecords<K, V> Consumer<K, V>::pollWith(Millis timeout, const detail::PollOptions& options) {
-  if constexpr (detail::LazilyDecodable<K> && detail::LazilyDecodable<V>) {
+  if constexpr (detail::PlainBytes<K> && detail::PlainBytes<V>) {
     if (!deserializers_.key && !deserializers_.value && !interceptors_) [[likely]] {
-      detail::FetchedRecords fetched;
-      throwIfError(backend_->poll(timeout, fetched, options));
-      return {std::move(fetched), {}};
+      detail::SharedResult result;
+      throwIfError(backend_->poll(timeout, result, options));
+      return ConsumerRecords<K, V>(std::move(result));
     }
   }
   return pollAndDeserialize(timeout, options);
@@ -417,15 +421,15 @@ ConsumerRecords<K, V> Consumer<K, V>::pollWith(Millis timeout, const detail::Pol
 
 template <class K, class V>
 ConsumerRecords<K, V> Consumer<K, V>::pollAndDeserialize(Millis timeout, detail::PollOptions options) {
-  detail::FetchedRecords fetched;
+  detail::SharedResult result;
   detail::TypedDecoder<K, V> decoder(deserializers_);
   options.decoder = &decoder;
-  Error error = backend_->poll(timeout, fetched, options);
+  Error error = backend_->poll(timeout, result, options);
   if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
   throwIfError(std::move(error));
-  auto records = decoder.take(fetched.count);
-  if (interceptors_ && !records.empty()) interceptors_->onConsume(fetched, records);
-  return {std::move(fetched), std::move(records)};
+  auto records = decoder.take(result ? result->fetched.count : 0);
+  if (interceptors_ && !records.empty()) interceptors_->onConsume(*result.get(), records);
+  return {std::move(result), std::move(records)};
 }
 
 template <class K, class V>

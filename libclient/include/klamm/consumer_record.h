@@ -37,6 +37,7 @@ class RecordMemory {
   RecordMemory& operator=(const RecordMemory& other) noexcept;
   ~RecordMemory() = default;
 
+  void borrow(const Owner* owner) noexcept { borrowed_ = owner; }
   [[nodiscard]] const Owner& owner() const noexcept { return borrowed_ != nullptr ? *borrowed_ : owner_; }
 
  private:

@@ -4,11 +4,13 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/consumer_record.h>
-#include <klamm/detail/fetched_records.h>
+#include <klamm/detail/poll_result.h>
 #include <klamm/detail/record_decoding.h>
+#include <klamm/detail/record_iterators.h>
 #include <klamm/record.h>
 
 #include <cstddef>
+#include <span>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -24,51 +26,77 @@ struct LoopAccess;
 ///
 ///     for (const auto& record : consumer.poll(100ms)) use(record.key, record.value);
 ///
-/// Iterating never changes the consumer's position. If K and V are both text or bytes, an iterator builds each record
-/// when you dereference it, and returns it by value. Otherwise it returns a reference to the record that poll() has
-/// deserialized, and you may move the key and value out of it.
+/// A record is *finished* when an iterator has moved past it. Automatic commits cover only finished records, so a
+/// `break` or an exception leaves the record in hand unfinished. The next poll finishes that record, and returns those
+/// that no iterator has reached. It finishes all of them instead if an iterator still exists, as on another thread, or
+/// if none has reached a record and no exception has destroyed the result. If you only jump to records, as with
+/// `begin()[i]`, all are finished. With enable.auto.commit=false, iterating has no effect.
 ///
-/// Iterators, ranges and `auto record = *iterator` are valid only while this object exists, so you cannot take them
-/// from a temporary. To keep a record for longer, copy it or declare it as a ConsumerRecord. Threading: value type. It
-/// may outlive the consumer.
+/// An iterator returns references that live as long as this object. You may move out a key or value, unless both are
+/// text or bytes. If both are views, it builds each record on access and returns it by value, and
+/// `auto record = *iterator` only borrows from this object. To keep such a record, declare it as a ConsumerRecord.
+///
+/// Iterators and ranges are valid only while this object exists, so you cannot take them from a temporary.
+/// Threading: value type. It may outlive the consumer.
 template <class K, class V>
 class ConsumerRecords {
+  static constexpr bool kIsPlain = detail::PlainBytes<K> && detail::PlainBytes<V>;
   static constexpr bool kIsLazy = detail::LazilyDecodable<K> && detail::LazilyDecodable<V>;
 
  public:
   using Record = ConsumerRecord<K, V>;
-  using Iterator = std::conditional_t<kIsLazy, detail::LazyIterator<K, V>, const Record*>;
-  using MutableIterator = std::conditional_t<kIsLazy, Iterator, Record*>;
+  using Iterator = std::conditional_t<kIsLazy, detail::LazyIterator<K, V>, detail::ArrayIterator<const Record>>;
+  using MutableIterator = std::conditional_t<kIsPlain, Iterator, detail::ArrayIterator<Record>>;
 
   /// The records of one partition. Threading: as ConsumerRecords, which must outlive it.
   class Range {
    public:
-    Range(Iterator begin, Iterator end, std::size_t count) noexcept : begin_(begin), end_(end), count_(count) {}
-    [[nodiscard]] Iterator begin() const noexcept { return begin_; }
-    [[nodiscard]] Iterator end() const noexcept { return end_; }
-    [[nodiscard]] std::size_t size() const noexcept { return count_; }
-    [[nodiscard]] bool empty() const noexcept { return count_ == 0; }
+    [[nodiscard]] Iterator begin() const noexcept { return iteratorAt<Iterator>(firstPartition_, first_, !empty()); }
+    [[nodiscard]] Iterator end() const noexcept { return iteratorAt<Iterator>(endPartition_, end_, false); }
+    [[nodiscard]] std::size_t size() const noexcept { return end_ - first_; }
+    [[nodiscard]] bool empty() const noexcept { return size() == 0; }
 
    private:
-    Iterator begin_;
-    Iterator end_;
-    std::size_t count_;
+    friend class ConsumerRecords;
+
+    /// Returns an iterator to the record number `index`, with which `partition` starts.
+    template <class Result>
+    [[nodiscard]] Result iteratorAt(std::size_t partition, std::size_t index, bool leavesMarks) const noexcept;
+
+    detail::PollResult* result_ = nullptr;
+    Record* records_ = nullptr;  ///< all of the result; null if they are built on access
+    std::size_t firstPartition_ = 0;
+    std::size_t endPartition_ = 0;
+    std::size_t first_ = 0;
+    std::size_t end_ = 0;
   };
 
   ConsumerRecords() = default;
-  /// `decoded` holds the records of `data`, or is empty if they are decoded on access. Must not throw: poll() has
-  /// already advanced the positions, so the records would be lost.
-  ConsumerRecords(detail::FetchedRecords data, std::vector<Record> decoded) noexcept
-      : data_(std::move(data)), decoded_(std::move(decoded)) {}
+  /// Takes the records that a deserializer has made. Must not throw: poll() has already advanced the positions.
+  ConsumerRecords(detail::SharedResult result, std::vector<Record> decoded) noexcept
+      : result_(std::move(result)), decoded_(std::move(decoded)) {}
+  /// Takes records of text or bytes. If it throws, the next poll returns them.
+  explicit ConsumerRecords(detail::SharedResult result) : result_(std::move(result)) {
+    if constexpr (!kIsLazy) {
+      if (result_) detail::buildRecords<K, V>(*result_.get());
+    }
+  }
+  ConsumerRecords(const ConsumerRecords&) = default;
+  ConsumerRecords(ConsumerRecords&&) noexcept = default;
+  ConsumerRecords& operator=(const ConsumerRecords&) = default;
+  ConsumerRecords& operator=(ConsumerRecords&&) noexcept = default;
+  ~ConsumerRecords() {
+    if (result_) result_->noteDestroyed();
+  }
 
-  [[nodiscard]] Iterator begin() const& noexcept { return read().iteratorAt(0, 0); }
-  [[nodiscard]] Iterator end() const& noexcept { return iteratorAt(data_.partitions.size(), total()); }
-  [[nodiscard]] MutableIterator begin() & noexcept { return asMutable(std::as_const(*this).begin()); }
-  [[nodiscard]] MutableIterator end() & noexcept { return asMutable(std::as_const(*this).end()); }
+  [[nodiscard]] Iterator begin() const& noexcept { return all().begin(); }
+  [[nodiscard]] Iterator end() const& noexcept { return all().end(); }
+  [[nodiscard]] MutableIterator begin() & noexcept;
+  [[nodiscard]] MutableIterator end() & noexcept;
   void begin() const&& = delete;
   void end() const&& = delete;
 
-  [[nodiscard]] std::size_t count() const noexcept { return read().total(); }
+  [[nodiscard]] std::size_t count() const noexcept { return runs().empty() ? 0 : result_->fetched.count; }
   [[nodiscard]] std::size_t size() const noexcept { return count(); }
   [[nodiscard]] bool isEmpty() const noexcept { return count() == 0; }
   [[nodiscard]] bool empty() const noexcept { return count() == 0; }
@@ -86,43 +114,63 @@ class ConsumerRecords {
   friend class detail::TransformLoop;
   friend struct detail::LoopAccess;
 
-  /// Notes that the application has seen this result, so that asyncPoll() does not return its records again.
-  const ConsumerRecords& read() const noexcept {
-    if (data_.readState) data_.readState->store(detail::ReadState::Read, std::memory_order_relaxed);
-    return *this;
+  /// Also notes that the application has seen this result, so that asyncPoll() does not return its records again.
+  [[nodiscard]] std::span<const detail::PartitionRun> runs() const noexcept {
+    if (!result_) return {};
+    result_->noteSeen();
+    return result_->fetched.partitions;
   }
-  /// Like size(), but does not count as reading the result.
-  [[nodiscard]] std::size_t total() const noexcept { return data_.partitions.empty() ? 0 : data_.count; }
-  /// Returns an iterator to the record number `index`, with which `partition` starts.
-  [[nodiscard]] Iterator iteratorAt(std::size_t partition, std::size_t index) const noexcept;
-  [[nodiscard]] static MutableIterator asMutable(Iterator at) noexcept;
+  [[nodiscard]] Range all() const noexcept;
 
-  detail::FetchedRecords data_;
+  detail::SharedResult result_;
   std::vector<Record> decoded_;
 };
 
 // Implementation details follow.
 
 template <class K, class V>
-inline auto ConsumerRecords<K, V>::iteratorAt(std::size_t partition, std::size_t index) const noexcept -> Iterator {
-  if constexpr (kIsLazy)
-    return decoded_.empty() ? Iterator(data_, partition, index) : Iterator(decoded_.data(), index);
+template <class Result>
+inline Result ConsumerRecords<K, V>::Range::iteratorAt(std::size_t partition, std::size_t index,
+                                                       bool leavesMarks) const noexcept {
+  if (result_ == nullptr) return {};
+  detail::LoopCursor loop = leavesMarks ? detail::LoopCursor(*result_, partition) : detail::LoopCursor();
+  if constexpr (!kIsLazy)
+    return {records_ + index, result_, std::move(loop)};
+  else if (records_ == nullptr)
+    return {result_->fetched, partition, index, std::move(loop)};
   else
-    return decoded_.data() + index;
+    return {records_, index, std::move(loop)};
 }
 
 template <class K, class V>
-inline auto ConsumerRecords<K, V>::asMutable(Iterator at) noexcept -> MutableIterator {
-  if constexpr (kIsLazy)
-    return at;
-  else
-    return const_cast<Record*>(at);
+inline auto ConsumerRecords<K, V>::all() const noexcept -> Range {
+  Range range;
+  range.result_ = result_.get();
+  range.endPartition_ = runs().size();
+  range.end_ = count();
+  if (!decoded_.empty())
+    range.records_ = const_cast<Record*>(decoded_.data());
+  else if (!kIsLazy && !range.empty())
+    range.records_ = static_cast<std::vector<Record>*>(result_->built.get())->data();
+  return range;
+}
+
+template <class K, class V>
+inline auto ConsumerRecords<K, V>::begin() & noexcept -> MutableIterator {
+  const Range range = all();
+  return range.template iteratorAt<MutableIterator>(0, 0, /*leavesMarks=*/!range.empty());
+}
+
+template <class K, class V>
+inline auto ConsumerRecords<K, V>::end() & noexcept -> MutableIterator {
+  const Range range = all();
+  return range.template iteratorAt<MutableIterator>(range.endPartition_, range.end_, /*leavesMarks=*/false);
 }
 
 template <class K, class V>
 TopicPartitions ConsumerRecords<K, V>::partitions() const {
   TopicPartitions result;
-  for (const auto& partition : read().data_.partitions) {
+  for (const auto& partition : runs()) {
     if (partition.count > 0) result.push_back(*partition.partition);
   }
   return result;
@@ -130,20 +178,23 @@ TopicPartitions ConsumerRecords<K, V>::partitions() const {
 
 template <class K, class V>
 typename ConsumerRecords<K, V>::Range ConsumerRecords<K, V>::records(const TopicPartition& wanted) const& {
-  read();
-  std::size_t index = 0;
-  for (std::size_t i = 0; i < data_.partitions.size(); ++i) {
-    const std::size_t size = data_.partitions[i].count;
-    if (*data_.partitions[i].partition == wanted) return {iteratorAt(i, index), iteratorAt(i + 1, index + size), size};
-    index += size;
+  Range range = all();
+  for (const auto& partition : runs()) {
+    if (*partition.partition == wanted) {
+      range.endPartition_ = range.firstPartition_ + 1;
+      range.end_ = range.first_ + partition.count;
+      break;
+    }
+    ++range.firstPartition_;
+    range.first_ += partition.count;
   }
-  return {end(), end(), 0};
+  return range;
 }
 
 template <class K, class V>
 OffsetMap ConsumerRecords<K, V>::nextOffsets() const {
   OffsetMap result;
-  for (const auto& partition : read().data_.partitions) {
+  for (const auto& partition : runs()) {
     if (partition.next.offset > partition.from) result.emplace(*partition.partition, partition.next);
   }
   return result;

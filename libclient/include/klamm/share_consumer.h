@@ -43,7 +43,8 @@ struct ShareConsumerOptions {
 ///
 /// The broker locks each delivered record for this member, by default for 30 s. If the member does not acknowledge it
 /// in that time, the broker delivers it again. With share.acknowledgement.mode=implicit, the default, the next poll or
-/// commit accepts all records of the last poll. With explicit, you call acknowledge() for each.
+/// commit accepts the records that your loop has reached, and the next poll returns the others; see ConsumerRecords.
+/// With explicit, you call acknowledge() for each.
 ///
 /// One I/O thread handles heartbeats, fetches and acknowledgements. It fetches only for a poll() that found no records.
 /// A consumer that does not poll for max.poll.interval.ms leaves its group until the next poll().
@@ -200,15 +201,20 @@ std::vector<std::string> ShareConsumer<K, V>::subscription() const {
 
 template <class K, class V>
 ConsumerRecords<K, V> ShareConsumer<K, V>::pollWith(Millis timeout, detail::PollOptions options) {
-  constexpr bool kIsLazy = detail::LazilyDecodable<K> && detail::LazilyDecodable<V>;
+  detail::SharedResult result;
+  if constexpr (detail::PlainBytes<K> && detail::PlainBytes<V>) {
+    if (!deserializers_.key && !deserializers_.value) {
+      throwIfError(backend_->poll(timeout, result, options));
+      return ConsumerRecords<K, V>(std::move(result));
+    }
+  }
   detail::TypedDecoder<K, V> decoder(deserializers_);
-  if (!kIsLazy || deserializers_.key || deserializers_.value) options.decoder = &decoder;
-  detail::FetchedRecords fetched;
-  Error error = backend_->poll(timeout, fetched, options);
+  options.decoder = &decoder;
+  Error error = backend_->poll(timeout, result, options);
   if (error.code() == ErrorCode::SerializationFailed) decoder.rethrowFailure();
   throwIfError(std::move(error));
-  auto records = decoder.take(fetched.count);
-  return {std::move(fetched), std::move(records)};
+  auto records = decoder.take(result ? result->fetched.count : 0);
+  return {std::move(result), std::move(records)};
 }
 
 template <class K, class V>

@@ -15,6 +15,7 @@
 #include <functional>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <type_traits>
 #include <utility>
@@ -128,28 +129,28 @@ class TransformLoop {
     };
     const auto rewind = [&] {
       const auto assigned = consumer.assignment();  // `transform` may have changed it
-      for (const PartitionRun& progress : records.data_.partitions) {
+      for (const PartitionRun& progress : records.runs()) {
         const bool isAssigned = std::find(assigned.begin(), assigned.end(), *progress.partition) != assigned.end();
         if (isAssigned && progress.next.offset > progress.from) consumer.seek(*progress.partition, progress.from);
       }
     };
     try {
-      commitResets(consumer, producer, records.data_);  // first, because `transform` may throw
+      commitResets(consumer, producer, records.runs());  // first, because `transform` may throw
     } catch (...) {
       rewind();
       throw;
     }
-    if (records.data_.partitions.empty()) return;
+    if (records.runs().empty()) return;
     const bool isCommitted = transact(consumer, producer, [&] { return records.nextOffsets(); }, work, rewind);
     if (isCommitted && options_.onCommit) options_.onCommit(records.count());
   }
 
   /// Leaves out partitions with `polled` records. Those were read before the reset, so their offsets must come first.
   template <class Consumer, class Producer>
-  void commitResets(Consumer& consumer, Producer& producer, const FetchedRecords& polled) {
+  void commitResets(Consumer& consumer, Producer& producer, std::span<const PartitionRun> polled) {
     OffsetMap resets;
     if (backend_.heldResets(resets)) return;  // the next poll reports the error
-    for (const PartitionRun& progress : polled.partitions) resets.erase(*progress.partition);
+    for (const PartitionRun& progress : polled) resets.erase(*progress.partition);
     if (resets.empty()) return;
     const bool isCommitted = transact(consumer, producer, [&] { return resets; }, /*work=*/[] {}, /*rewind=*/[] {});
     if (isCommitted) throwIfError(backend_.releaseResets(resets));

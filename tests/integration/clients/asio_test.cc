@@ -312,18 +312,30 @@ TEST_F(OnAsio, DestroyingAContextDestroysAPollThatWaitsOnAnOldStyleStrand) {
   EXPECT_EQ(alive.use_count(), 1);
 }
 
-TEST_F(OnAsio, AStoppedLoopCommitsNoRecordsThatItMayNotHaveHandled) {
-  const Config committing = consumerConfig().set("enable.auto.commit", true);
-  producer.send(recordOf("unfinished")).get();
-  for (const bool closesAsync : {false, true}) {
-    values = {};
+TEST_F(OnAsio, AStoppedLoopCommitsOnlyTheRecordsThatItHasFinished) {
+  for (const char* value : {"finished", "in hand", "unreached"}) producer.send(recordOf(value)).get();
+  for (const std::string ending : {"close", "asyncClose"}) {
+    const Config committing = consumerConfig().set("group.id", ending).set("enable.auto.commit", true);
     consumer.emplace(committing);
     consumer->subscribe({"t"});
-    run(read(1));
-    if (closesAsync) asyncClose(*consumer, noting());
+    asio::io_context stopped;
+    asio::steady_timer slowWork(stopped, 1h);
+    const auto serve = [&]() -> Task {
+      for (;;) {
+        const auto records = co_await asyncPoll(*consumer, use_awaitable);
+        for (const auto& record : records) {
+          if (record.value != "in hand") continue;
+          stopped.stop();
+          co_await slowWork.async_wait(use_awaitable);
+        }
+      }
+    };
+    asio::co_spawn(stopped, serve, [](const std::exception_ptr&) { ADD_FAILURE() << "the loop has ended"; });
+    stopped.run_for(60s);
+    if (ending == "asyncClose") asyncClose(*consumer, noting());
     run();
-    consumer.emplace(consumerConfig());
-    ASSERT_EQ(consumer->committed({{"t", 0}}).size(), closesAsync ? 1U : 0U);
+    consumer.emplace(committing);
+    EXPECT_EQ(consumer->committed({{"t", 0}}).at({"t", 0}).offset, 1) << ending;
   }
 }
 

@@ -1,5 +1,7 @@
 // The consumer's public calls.
 
+#include <pthread.h>
+
 #include <atomic>
 #include <future>
 #include <map>
@@ -148,6 +150,39 @@ TEST_F(ConsumerList, SeeksListsOffsetsAndFollowsNewRecords) {
   EXPECT_EQ(consumer.listTopics().count(name_), 1U);
   EXPECT_EQ(consumer.currentLag(partition), kRecordsPerPartition);
 }
+
+TEST_F(ConsumerList, ALoopThatKeepsFailingSeesEachRecordOnce) {
+  TextConsumer consumer(consumerConfig(name_, {{"enable.auto.commit", "true"}}));
+  consumer.subscribe({name_});
+  std::map<std::int32_t, std::int64_t> next;
+  const auto deadline = std::chrono::steady_clock::now() + kTestTimeout;
+  while (sum(next) < kPartitions * kRecordsPerPartition && std::chrono::steady_clock::now() < deadline) {
+    try {
+      for (const auto& record : consumer.poll(100ms)) {
+        ASSERT_EQ(record.offset, next[record.partition]++);
+        if (record.offset % 37 == 10) throw std::runtime_error("a bad order");
+      }
+    } catch (const std::runtime_error&) {
+    }
+  }
+  EXPECT_EQ(sum(next), kPartitions * kRecordsPerPartition);
+}
+
+#ifdef __GLIBC__  // elsewhere, a cancellation runs no destructors
+TEST_F(ConsumerList, ACancelledThreadCommitsOnlyTheRecordsThatItHasFinished) {
+  std::thread([this] {
+    TextConsumer consumer(consumerConfig(name_, {{"enable.auto.commit", "true"}}));
+    consumer.assign({{name_, 0}});
+    for (;;) {
+      for (const auto& record : consumer.poll(100ms)) {
+        if (record.offset == 10) ::pthread_cancel(::pthread_self());
+        ::pthread_testcancel();
+      }
+    }
+  }).join();
+  EXPECT_EQ(TextConsumer(consumerConfig(name_)).committed({{name_, 0}}).at({name_, 0}).offset, 10);
+}
+#endif
 
 TEST_F(ConsumerList, ResetsAnOffsetThatIsOutOfRange) {
   TextConsumer consumer(consumerConfig(name_));

@@ -61,17 +61,20 @@ class ShareGroup::Member {
 
   /// Returns false if the member gives up in the middle.
   [[nodiscard]] bool handle(const ConsumerRecords<std::string, std::string>& records) {
+    std::vector<Position> reached;
     for (const auto& record : records) {
       const Position position{record.partition, record.offset};
+      reached.push_back(position);
       ledger_.onPolled(position);
       owner_.invariants_.history({kTopic, record.partition})
           .expectCommitted(record.offset, record.value.value(), "a consumer reads past the high watermark");
       if (misbehaves(60)) return false;
       if (misbehaves(40)) owner_.machine_.sleep(Millis(cluster_.below(1500)));  // the locks may expire
       if (isExplicit_) consumer_.acknowledge(record, note(position, chooseType(record.offset)));
+      if (!isExplicit_ && misbehaves(10)) break;  // the others must not be accepted
     }
     if (!isExplicit_)
-      for (const auto& record : records) note({record.partition, record.offset}, AcknowledgeType::Accept);
+      for (const Position& position : reached) note(position, AcknowledgeType::Accept);
     return true;
   }
 

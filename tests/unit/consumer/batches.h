@@ -1,9 +1,13 @@
 #pragma once
 // Record batches for the consumer's tests.
 
+#include <klamm/consumer_records.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "record/batch_builder.h"
@@ -25,6 +29,13 @@ inline std::string valueAt(std::int64_t offset, std::size_t size = 10) {
   std::string text = std::to_string(offset);
   text.resize(size, '.');
   return text;
+}
+
+/// Lets a test iterate over records that it has taken without a Consumer.
+inline ConsumerRecords<std::string_view, std::string_view> recordsOf(detail::FetchedRecords fetched) {
+  detail::SharedResult result(new detail::PollResult);
+  result->fetched = std::move(fetched);
+  return ConsumerRecords<std::string_view, std::string_view>(std::move(result));
 }
 
 /// Builds a batch of records with key "k<offset>", value valueAt(offset), timestamp 1000 + offset, and one header.

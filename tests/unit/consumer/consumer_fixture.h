@@ -537,4 +537,12 @@ inline ConsumerSettings earliest() {
   return settings;
 }
 
+/// Like earliest(), with enable.auto.commit=false.
+inline ConsumerSettings manualCommits() {
+  ConsumerSettings settings = earliest();
+  settings.autoCommit = false;
+  settings.followsLoop = false;
+  return settings;
+}
+
 }  // namespace klamm::consumer

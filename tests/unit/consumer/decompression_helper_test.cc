@@ -43,7 +43,7 @@ struct DecompressingAhead : ::testing::Test {
     std::int64_t offset = fetched.position();
     detail::FetchedRecords out;
     status = fetched.take(limit, out, nullptr, SIZE_MAX, &helper);
-    for (const auto& record : ConsumerRecords<std::string_view, std::string_view>(out, {})) {
+    for (const auto& record : recordsOf(out)) {
       EXPECT_EQ(record.offset, offset++);
       EXPECT_EQ(*record.value, valueAt(record.offset, record.value->size()));
     }

@@ -28,7 +28,7 @@ class OldFormats : public ::testing::Test {
     while (!fetched->drained()) {
       detail::FetchedRecords out;
       if (const Status status = fetched->take(2, out); !status) return text + status.error().message();
-      for (const auto& record : ConsumerRecords<std::string_view, std::string_view>(std::move(out), {})) {
+      for (const auto& record : recordsOf(std::move(out))) {
         text += fmt::format("{} {}={}; ", record.offset, record.key.value_or("null"), record.value.value_or("null"));
         times.emplace_back(record.timestampType, record.timestamp);
       }

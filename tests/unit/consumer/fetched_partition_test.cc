@@ -24,7 +24,7 @@ std::vector<std::int64_t> offsetsOf(FetchedPartition& fetched, std::size_t limit
   const Status status = fetched.take(limit, out);
   EXPECT_TRUE(status) << status.error().message();
   std::vector<std::int64_t> offsets;
-  for (const auto& record : Records(std::move(out), {})) {
+  for (const auto& record : recordsOf(std::move(out))) {
     EXPECT_EQ(*record.value, valueAt(record.offset, record.value->size()));
     offsets.push_back(record.offset);
   }
@@ -35,7 +35,7 @@ TEST(FetchedPartition, ExposesEveryRecordField) {
   auto fetched = FetchedPartition::fromRecords(source(), makeBatch({.baseOffset = 7, .count = 2}));
   detail::FetchedRecords out;
   ASSERT_TRUE(fetched->take(10, out));
-  const Records records(std::move(out), {});
+  const Records records = recordsOf(std::move(out));
   ASSERT_EQ(records.count(), 2U);
   const auto second = *++records.begin();
   EXPECT_EQ(second.topic, "t");
@@ -211,7 +211,7 @@ TEST(FetchedPartition, NeverReadsOutOfBoundsOnMalformedRecords) {
       detail::FetchedRecords out;
       const Status status = fetched->take(1 + random->below(7), out);
       std::size_t count = 0;
-      for (const auto& record : Records(out, {})) {
+      for (const auto& record : recordsOf(out)) {
         ++count;
         if (record.key) bytes += record.key->size();
         if (record.value) bytes += record.value->size();

@@ -32,9 +32,9 @@ std::size_t allocationsOfOnePoll(std::size_t perPoll, compress::CompressionType 
   const std::size_t before = allocationCount();
   std::size_t bytes = 0;
   {
-    detail::FetchedRecords out;
+    detail::SharedResult out;
     EXPECT_FALSE(fixture.backend->poll(Millis(0), out));
-    const ByteRecords records(std::move(out), {});
+    const ByteRecords records(std::move(out));
     EXPECT_EQ(records.count(), perPoll);
     for (const auto& record : records) {
       bytes += record.key->size() + record.value->size();
@@ -118,8 +118,7 @@ struct SoleMember {
     return settings;
   }
   /// Checks that each partition's records are consecutive.
-  void expectConsecutive(detail::FetchedRecords out, const std::string& when) {
-    const ConsumerRecords<BytesView, BytesView> records(std::move(out), {});
+  void expectConsecutive(const ConsumerRecords<Bytes, Bytes>& records, const std::string& when) {
     for (const auto& record : records) {
       std::int64_t& wanted = next[{std::string(record.topic), record.partition}];
       EXPECT_EQ(record.offset, wanted) << when;
@@ -145,18 +144,19 @@ bool readsEverythingDespiteFailure(int poll, int allocation) {
   EXPECT_FALSE(fixture.backend->subscribe({"t"}, {}));
   bool failed = false;
   for (int n = 0; n < poll + 10; ++n) {
-    detail::FetchedRecords out;
+    ConsumerRecords<Bytes, Bytes> records;
     fixture.isBusy = true;  // keeps the I/O thread's allocations out of the count
     if (n == poll) failAllocations(allocation);
     try {
+      detail::SharedResult out;
       (void)fixture.backend->poll(Millis(0), out);
+      records = ConsumerRecords<Bytes, Bytes>(std::move(out));
     } catch (const std::bad_alloc&) {
-      out = {};
     }
     failed = stopFailingAllocations() || failed;
     fixture.runPostedTasks();
     fixture.expireFetches();
-    member.expectConsecutive(std::move(out), when);
+    member.expectConsecutive(records, when);
   }
   member.expectEverythingRead(when);
   return failed;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <klamm/consumer.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <iterator>
 
@@ -58,10 +59,11 @@ TEST_F(ConsumerLifetime, AMovedFromConsumerThrowsButCanBeClosed) {
   EXPECT_EQ(other.assignment(), TopicPartitions{kT0});
 }
 
-TEST_F(ConsumerLifetime, ADestructorThatRunsDuringUnwindingCommitsNothing) {
+TEST_F(ConsumerLifetime, WithManualCommitsAListenerCannotCommitDuringUnwinding) {
+  ConsumerFixture manual(manualCommits());
   bool wasLost = false;
   try {
-    TextConsumer consumer = start(fixture, {.onPartitionsLost = [&](const auto&) {
+    TextConsumer consumer = start(manual, {.onPartitionsLost = [&](const auto&) {
                                     wasLost = true;
                                     EXPECT_THROW(consumer.commitSync(), CommitFailedException);
                                   }});
@@ -69,23 +71,34 @@ TEST_F(ConsumerLifetime, ADestructorThatRunsDuringUnwindingCommitsNothing) {
   } catch (const std::runtime_error&) {
   }
   EXPECT_TRUE(wasLost);
-  EXPECT_TRUE(fixture.broker.commits.empty());
-  EXPECT_TRUE(fixture.broker.left);
+  EXPECT_TRUE(manual.broker.commits.empty());
+  EXPECT_TRUE(manual.broker.left);
 }
 
-TEST_F(ConsumerLifetime, AStaticConsumerCommitsAtExitOnlyIfItIsClosed) {
+TEST_F(ConsumerLifetime, AListenersCommitCoversOnlyFinishedRecordsWhenTheConsumerLeaves) {
+  for (const bool closes : {true, false}) {
+    ConsumerFixture member(earliest());
+    records = {};
+    TextConsumer consumer = start(member, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(); }});
+    EXPECT_EQ(std::ranges::find(records, 1, &TextRecords::Record::offset)->offset, 1);
+    closes ? consumer.close() : consumer.unsubscribe();
+    EXPECT_EQ(member.broker.committed[kT0].offset, 1);
+  }
+}
+
+TEST_F(ConsumerLifetime, ExitInsideALoopCommitsNoUnhandledRecord) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  const auto run = [this](bool closes) {
-    static auto& committed = fixture.broker.committed;
-    static_cast<void>(std::atexit([] { std::_Exit(committed[kT0].offset == 3 ? 3 : 0); }));
-    static std::optional<TextConsumer> consumer;
-    if (closes) static_cast<void>(std::atexit([] { consumer->close(); }));
-    consumer.emplace(start(fixture));
-    records = {};  // the application may still be working on copies
-    std::exit(1);
+  const auto run = [this](ConsumerSettings settings) {
+    static auto* member = new ConsumerFixture(std::move(settings));
+    static_cast<void>(std::atexit([] { std::_Exit(static_cast<int>(member->broker.committed[kT0].offset)); }));
+    thread_local std::optional<TextConsumer> consumer;
+    consumer.emplace(start(*member, {.onPartitionsRevoked = [](const auto&) { consumer->commitSync(); }}));
+    for (const auto& record : records) {
+      if (record.offset == 2) std::exit(9);
+    }
   };
-  EXPECT_EXIT(run(false), ::testing::ExitedWithCode(0), "");
-  EXPECT_EXIT(run(true), ::testing::ExitedWithCode(3), "");
+  EXPECT_EXIT(run(earliest()), ::testing::ExitedWithCode(2), "");
+  EXPECT_EXIT(run(manualCommits()), ::testing::ExitedWithCode(0), "");
 }
 
 TEST_F(ConsumerLifetime, AStoredRecordKeepsItsTopicAndHeadersAlive) {

@@ -1,5 +1,6 @@
 // A consumer that is polled only when its descriptor says so, and its calls that never block.
 
+#include <klamm/consumer_records.h>
 #include <poll.h>
 
 #include "consumer_fixture.h"
@@ -29,8 +30,7 @@ struct LoopMember : ConsumerFixture {
   }
   ~LoopMember() { listener->inRevoked = nullptr; }
   static ConsumerSettings settingsWith(bool autoCommit) {
-    ConsumerSettings settings = earliest();
-    settings.autoCommit = autoCommit;
+    ConsumerSettings settings = autoCommit ? earliest() : manualCommits();
     settings.autoCommitInterval = 70s;
     settings.maxPollRecords = 2;
     return settings;
@@ -68,10 +68,21 @@ struct LoopMember : ConsumerFixture {
   }
   /// Polls as asyncPoll() does. The application has seen the result if `reads`.
   std::size_t pollAsync(bool reads = true, Millis timeout = Millis::max()) {
-    detail::FetchedRecords out;
+    detail::SharedResult out;
     EXPECT_FALSE(backend->poll(0ms, out, {.isAsync = true, .readyWithin = timeout}));
-    if (reads && out.readState) *out.readState = detail::ReadState::Read;
-    return out.count;
+    if (!out) return 0;
+    if (reads) out->noteSeen();
+    return out->fetched.count;
+  }
+  /// Polls, and leaves the loop with this offset in hand.
+  void leaveLoopAt(std::int64_t offset) {
+    detail::SharedResult out;
+    EXPECT_FALSE(backend->poll(0ms, out));
+    const ConsumerRecords<BytesView, BytesView> records(std::move(out));
+    for (const auto& record : records) {
+      if (record.offset == offset) return;
+    }
+    ADD_FAILURE() << "the poll has not returned that record";
   }
   void extendRevocations() {
     listener->inRevoked = [this] { EXPECT_FALSE(backend->extendRevocation(token)); };
@@ -223,35 +234,44 @@ TEST(Readiness, PollsCloseTheConsumerStepByStep) {
   EXPECT_EQ(member.broker.committed[kT0].offset, 2);
 }
 
-TEST(UnfinishedRecords, OnlyAPollACommitOrAnAsynchronousCloseFinishesThem) {
+TEST(UnfinishedRecords, WithManualCommitsAStoppedEventLoopLosesItsPartitions) {
   const auto commitUpTo = [](std::int64_t offset) {
     return [=](LoopMember& member) { EXPECT_FALSE(member.backend->commitSync({{{kT0, {.offset = offset}}}}, {})); };
   };
-  const auto reassign = [](LoopMember& member) {
-    member.idle(70s, /*serves=*/false);
-    EXPECT_TRUE(member.backend->assign({kT0}));  // a subscriber cannot, but a due commit would come first
-  };
   const struct {
     std::function<void(LoopMember&)> action;
-    std::int64_t committed;
-  } cases[] = {{[](LoopMember&) {}, 0},
-               {reassign, 0},
-               {commitUpTo(1), 1},
-               {commitUpTo(2), 2},
-               {[](LoopMember& member) { EXPECT_FALSE(member.backend->commitAsync({}, {})); }, 2},
-               {[](LoopMember& member) { member.pollAsync(); }, 2},
-               {[](LoopMember& member) { member.startClose(); }, 2}};
-  for (const auto& [action, committed] : cases) {
-    SCOPED_TRACE(committed);
-    LoopMember member(/*autoCommit=*/true);
+    const char* heard;
+  } cases[] = {{[](LoopMember&) {}, "lost t-0"},
+               {commitUpTo(1), "lost t-0"},
+               {commitUpTo(2), "revoked t-0"},
+               {[](LoopMember& member) { EXPECT_FALSE(member.backend->commitAsync({}, {})); }, "revoked t-0"},
+               {[](LoopMember& member) { member.pollAsync(); }, "revoked t-0"},
+               {[](LoopMember& member) { member.startClose(); }, "revoked t-0"}};
+  for (const auto& [action, heard] : cases) {
+    LoopMember member;
     member.produce(2);
     ASSERT_EQ(member.pollAsync(), 2U);
     action(member);
     member.backend.reset();
-    EXPECT_EQ(member.broker.committed[kT0].offset, committed);
-    EXPECT_EQ(member.listener->lines, Lines{committed == 2 ? "revoked t-0" : "lost t-0"});
+    EXPECT_EQ(member.listener->lines, Lines{heard});
     EXPECT_TRUE(member.broker.left);
   }
+}
+
+TEST(UnfinishedRecords, ThePollsOfAnAsynchronousCloseDoNotFinishTheRecordInHand) {
+  LoopMember member(/*autoCommit=*/true);
+  member.produce(2);
+  member.leaveLoopAt(1);
+  member.startClose();
+  EXPECT_TRUE(member.isClosed);
+  EXPECT_EQ(member.broker.committed[kT0].offset, 1);
+}
+
+TEST(UnfinishedRecords, TheDescriptorSignalsTheRecordsThatALoopHasLeft) {
+  LoopMember member(/*autoCommit=*/true);
+  member.produce(2);
+  member.leaveLoopAt(0);
+  EXPECT_EQ(member.serve(), 1U);
 }
 
 TEST(UnfinishedRecords, AResultThatNobodySawIsNotCommittedAndComesAgain) {
@@ -284,9 +304,9 @@ TEST(UnfinishedRecords, ThePositionDoesNotPassAResultThatNobodySaw) {
 TEST(UnfinishedRecords, AResultThatIsDroppedAfterACommitComesAgain) {
   LoopMember member;
   member.produce(2);
-  detail::FetchedRecords held;
+  detail::SharedResult held;
   ASSERT_FALSE(member.backend->poll(0ms, held, {.isAsync = true}));
-  ASSERT_EQ(held.count, 2U);
+  ASSERT_EQ(held->fetched.count, 2U);
   ASSERT_FALSE(member.backend->commitSync({}, {}));
   held = {};
   std::size_t count = 0;

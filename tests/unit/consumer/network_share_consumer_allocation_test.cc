@@ -26,7 +26,7 @@ TEST_F(ShareAllocations, APollThatRunsOutOfMemoryAcknowledgesNoRecordThatItDidNo
   assign({0});
   for (int allowed = 0;; ++allowed) {
     respondToFetch(joined({makeBatch({.count = 3}), makeBatch({.baseOffset = 3})}), {{0, 3, 1}});
-    detail::FetchedRecords out;
+    detail::SharedResult out;
     try {
       test::failAllocations(allowed);
       (void)backend->poll(Millis(0), out, {.isAsync = true});

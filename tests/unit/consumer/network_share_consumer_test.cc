@@ -200,14 +200,41 @@ TEST_F(ShareConsumerTest, SurvivesOverlappingAndEndlessRanges) {
   EXPECT_EQ(results, Lines{"0,1,2 NONE"});
 }
 
+TEST_F(ShareConsumerTest, TheNextPollAcceptsOnlyTheReachedRecordsAndReturnsTheOthers) {
+  start();
+  assign({0});
+  respondToFetch(makeBatch({.count = 4}), {{0, 3, 1}});
+  for (const auto& record : consumer->poll(Millis(0))) {
+    if (record.offset == 1) break;
+  }
+  EXPECT_EQ(poll(), "2 3");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, accept 0-1");
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(respondToFetch(), "epoch 2, accept 2-3");
+}
+
+TEST_F(ShareConsumerTest, ACommitInsideTheLoopAcceptsOnlyTheReachedRecords) {
+  start();
+  assign({0});
+  respondToFetch(makeBatch({.count = 4}), {{0, 3, 1}});
+  for (const auto& record : consumer->poll(Millis(0))) {
+    if (record.offset == 2) break;
+    commit();
+    EXPECT_EQ(respondToAcknowledge(), fmt::format("epoch {0}, accept {1}-{1}", record.offset + 1, record.offset));
+  }
+  commit();
+  EXPECT_EQ(respondToAcknowledge(), "epoch 3, accept 2-2");
+  EXPECT_EQ(poll(), "3");
+}
+
 TEST_F(ShareConsumerTest, ReturnsTheRecordsOfADroppedAsyncPollAgain) {
   start();
   assign({0});
   respondToFetch(makeBatch({.count = 2}), {{0, 1, 1}});
   {
-    detail::FetchedRecords dropped;
+    detail::SharedResult dropped;
     EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
-    EXPECT_EQ(dropped.count, 2U);
+    EXPECT_EQ(dropped->fetched.count, 2U);
   }
   EXPECT_EQ(poll(), "0 1");
   EXPECT_TRUE(hasNoPendingRequest());
@@ -218,7 +245,7 @@ TEST_F(ShareConsumerTest, ACommitLeavesTheRecordsThatAsioHasNotHandedOverYet) {
   assign({0});
   respondToFetch(makeBatch({.count = 2}), {{0, 1, 1}});
   {
-    detail::FetchedRecords dropped;
+    detail::SharedResult dropped;
     EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
     consumer->commitAsync();
     consumer->commitWithRetries({});

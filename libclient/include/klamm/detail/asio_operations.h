@@ -50,7 +50,7 @@ struct LoopAccess {
   static std::weak_ptr<const void> lifetime(const Client& consumer) {
     return consumer.backend_->lifetime();
   }
-  /// Polls without waiting. The records stay unfinished, and the descriptor becomes readable within `timeLeft`.
+  /// Polls without waiting. The descriptor becomes readable within `timeLeft`.
   template <class Client>
   static auto poll(Client& consumer, Millis timeLeft) {
     return consumer.pollWith(Millis(0), {.isAsync = true, .readyWithin = timeLeft});
@@ -58,7 +58,7 @@ struct LoopAccess {
   /// Does not count as reading the result. Allocates nothing, because an exception would lose the records.
   template <class K, class V>
   static bool hasAdvanced(const ConsumerRecords<K, V>& records) noexcept {
-    return !records.data_.partitions.empty();
+    return static_cast<bool>(records.result_);
   }
 };
 

@@ -5,7 +5,7 @@
 #include <klamm/bytes.h>
 #include <klamm/config.h>
 #include <klamm/detail/export.h>
-#include <klamm/detail/fetched_records.h>
+#include <klamm/detail/poll_result.h>
 #include <klamm/error.h>
 #include <klamm/metadata.h>
 #include <klamm/metrics.h>
@@ -64,8 +64,7 @@ class KLAMM_EXPORT ConsumerObserver {
 struct PollOptions {
   RecordDecoder* decoder = nullptr;  ///< null if the records are decoded on access
   std::stop_token stop = {};
-  /// Set by asyncPoll(). The records stay unfinished until the next poll, a commit or closeAsync(). If the result is
-  /// destroyed while its read state is Unread, those calls first restore the positions.
+  /// Set by asyncPoll(). If the result is destroyed before the application has seen it, its records come again.
   bool isAsync = false;
   Millis readyWithin = Millis::max();  ///< makes the descriptor readable after this time at the latest
   std::size_t maxRecords = SIZE_MAX;   ///< applies in addition to max.poll.records
@@ -93,15 +92,17 @@ class KLAMM_EXPORT ConsumerBackend {
   virtual Error assignment(TopicPartitions& out) = 0;
   virtual Error subscription(std::vector<std::string>& out) = 0;
 
-  /// Fails with SerializationFailed if the decoder rejects the first record.
+  /// Fails with SerializationFailed if the decoder rejects the first record. The records count as finished at once.
   virtual Error poll(Millis timeout, FetchedRecords& out, const PollOptions& options = {}) = 0;
+  /// Works the same way, but follows the application's loop over the result.
+  virtual Error poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
 
   /// If `offsets` is absent, commits the positions of all assigned partitions.
   virtual Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) = 0;
   virtual Error commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) = 0;
 
   virtual Error seek(const TopicPartition& partition, OffsetAndMetadata to) = 0;
-  /// Like seek(), but records of the last poll with PollOptions::onlyTakes return to the front of the buffer.
+  /// Like seek(), but records of the last poll return to the front of the buffer.
   virtual Error putBack(const TopicPartition& partition, OffsetAndMetadata first) = 0;
   /// An empty list means all assigned partitions.
   virtual Error seekToBeginning(const TopicPartitions& partitions) = 0;

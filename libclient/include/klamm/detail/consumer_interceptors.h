@@ -24,8 +24,8 @@ class ConsumerInterceptors final : public ConsumerObserver {
 
   ConsumerInterceptors(std::vector<std::shared_ptr<Interceptor>> interceptors, const Config& config);
 
-  /// Passes the records through each onConsume(), and updates `fetched` to describe the result.
-  void onConsume(FetchedRecords& fetched, Records& records) const noexcept;
+  /// Passes the records through each onConsume(), and updates `result` to describe them.
+  void onConsume(PollResult& result, Records& records) const noexcept;
 
   void onCommit(const OffsetMap& offsets) noexcept override;
   void onClose() noexcept override;
@@ -38,8 +38,7 @@ class ConsumerInterceptors final : public ConsumerObserver {
   };
 
   /// Makes `changed` the poll's records, grouped by partition. Changes nothing if it throws.
-  static void replace(FetchedRecords& fetched, Records& records, Records changed,
-                      const std::shared_ptr<Memory>& memory);
+  static void replace(PollResult& result, Records& records, Records changed, const std::shared_ptr<Memory>& memory);
 
   InterceptorChain<Interceptor> chain_;
 };
@@ -52,12 +51,12 @@ ConsumerInterceptors<K, V>::ConsumerInterceptors(std::vector<std::shared_ptr<Int
     : chain_(std::move(interceptors), config) {}
 
 template <class K, class V>
-void ConsumerInterceptors<K, V>::onConsume(FetchedRecords& fetched, Records& records) const noexcept {
+void ConsumerInterceptors<K, V>::onConsume(PollResult& result, Records& records) const noexcept {
   std::shared_ptr<Memory> memory;
   chain_.forEach("onConsume", [&](Interceptor& interceptor) {
-    if (!memory) memory = std::make_shared<Memory>(Memory{.storage = {}, .owners = fetched.owners});
+    if (!memory) memory = std::make_shared<Memory>(Memory{.storage = {}, .owners = result.fetched.owners});
     if (auto changed = interceptor.onConsume(records, memory->storage))
-      replace(fetched, records, std::move(*changed), memory);
+      replace(result, records, std::move(*changed), memory);
   });
 }
 
@@ -72,9 +71,9 @@ void ConsumerInterceptors<K, V>::onClose() noexcept {
 }
 
 template <class K, class V>
-void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& records, Records changed,
+void ConsumerInterceptors<K, V>::replace(PollResult& result, Records& records, Records changed,
                                          const std::shared_ptr<Memory>& memory) {
-  std::vector<PartitionRun> partitions = fetched.partitions;
+  std::vector<PartitionRun> partitions = result.fetched.partitions;
   std::vector<std::vector<ConsumerRecord<K, V>*>> members(partitions.size());
   std::size_t at = 0;
   for (auto& record : changed) {
@@ -95,14 +94,18 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
   const RecordMemory::Owner owner = memory;
   Records grouped;
   grouped.reserve(changed.size());
+  std::vector<RecordPlace> places;
+  places.reserve(changed.size());
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     partitions[i].count = members[i].size();
     for (auto* record : members[i]) {
+      places.push_back({record->offset, record->leaderEpoch.value_or(-1)});
       grouped.emplace_back(std::move(*record));
       grouped.back().source.memory = RecordMemory(&owner);
     }
   }
-  fetched = {.partitions = std::move(partitions), .count = grouped.size(), .readState = std::move(fetched.readState)};
+  result.fetched = {.partitions = std::move(partitions), .count = grouped.size()};
+  result.places = std::move(places);
   records = std::move(grouped);
 }
 

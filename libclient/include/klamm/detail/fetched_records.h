@@ -30,8 +30,36 @@ struct RecordRun {
   std::uint32_t owner = 0;                                  ///< index into FetchedRecords::owners
 };
 
+/// A count that only grows. Threading: any thread. If two raise it at once, the lower value may win.
+class Mark {
+ public:
+  Mark() noexcept = default;
+  Mark(const Mark& other) noexcept : value_(other.get()) {}
+  Mark& operator=(const Mark& other) noexcept {
+    value_.store(other.get(), std::memory_order_relaxed);
+    return *this;
+  }
+  ~Mark() = default;
+
+  [[nodiscard]] std::size_t get() const noexcept { return value_.load(std::memory_order_relaxed); }
+  void raise(std::size_t to) const noexcept {
+    if (get() < to) value_.store(to, std::memory_order_relaxed);
+  }
+
+ private:
+  mutable std::atomic<std::size_t> value_ = 0;
+};
+
+/// How far the application has come in one partition's records.
+struct LoopProgress {
+  Mark reached = {};            ///< the number of records that the furthest iterator has shown
+  Mark passed = {};             ///< the number that it has moved past
+  std::int64_t committed = -1;  ///< the highest offset of an explicit commit since the poll
+  bool wasSought = false;       ///< the application has chosen another position since the poll
+};
+
 /// One partition's progress in a poll. It has no records if the position only passed markers or aborted records.
-/// Threading: immutable.
+/// Threading: immutable, except for `loop`.
 struct PartitionRun {
   std::shared_ptr<const TopicPartition> partition = {};
   std::size_t firstRun = 0;
@@ -39,10 +67,8 @@ struct PartitionRun {
   std::size_t count = 0;
   std::int64_t from = 0;        ///< the position before these records
   OffsetAndMetadata next = {};  ///< the position after them
+  LoopProgress loop = {};
 };
-
-/// What has become of the result of an asyncPoll().
-enum class ReadState : std::uint8_t { Unread, Read, Dropped };
 
 /// The untyped result of one poll(). Threading: immutable once poll() has returned it.
 struct FetchedRecords {
@@ -50,7 +76,6 @@ struct FetchedRecords {
   std::vector<RecordRun> runs = {};
   std::vector<std::shared_ptr<const void>> owners = {};  ///< each keeps a run's bytes and its partition's name alive
   std::size_t count = 0;
-  std::shared_ptr<std::atomic<ReadState>> readState = {};  ///< null unless PollOptions::isAsync
 };
 
 class Interruptible;

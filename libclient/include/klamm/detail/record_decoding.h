@@ -1,17 +1,19 @@
 #pragma once
-// Turns fetched runs into typed records: inside poll() if that can fail, and otherwise on access.
+// Turns fetched runs into typed records: inside poll(), except for views, which are built on access.
 
 #include <klamm/consumer_record.h>
-#include <klamm/detail/fetched_records.h>
+#include <klamm/detail/poll_result.h>
 #include <klamm/serializer.h>
 
+#include <algorithm>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
-#include <iterator>
 #include <memory>
 #include <new>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,9 +21,16 @@
 
 namespace klamm::detail {
 
-/// Types whose decoding cannot fail, and may therefore wait until the application looks at the record.
+/// Types whose decoding cannot fail, and may therefore wait until the position has moved.
 template <class T>
-concept LazilyDecodable = WireBytes<T> && !HasDecoder<T>;
+concept PlainBytes = WireBytes<T> && !HasDecoder<T>;
+
+template <class T>
+concept WireView = std::same_as<T, std::string_view> || std::same_as<T, BytesView>;
+
+/// Types that own nothing. Only they may be built on access, because a pointer into a temporary string would dangle.
+template <class T>
+concept LazilyDecodable = PlainBytes<T> && WireView<T>;
 
 /// The record that a LazyIterator yields. It is a separate type so that converting it to a ConsumerRecord is never
 /// elided, and always shares the memory. Threading: value type.
@@ -111,49 +120,10 @@ class TypedDecoder final : public RecordDecoder {
   std::exception_ptr failure_;
 };
 
-/// A forward iterator over records of text or bytes, which it returns by value. It decodes each from the fetched data,
-/// or copies it if a deserializer or an interceptor has already run. Threading: one thread.
+/// Fills `result.built` with a std::vector of its records, which are text or bytes. Reuses the strings of an earlier
+/// poll, because allocating hundreds at once would double the time for each record.
 template <class K, class V>
-class LazyIterator {
- public:
-  using iterator_concept = std::forward_iterator_tag;
-  using iterator_category = std::input_iterator_tag;
-  using value_type = ConsumerRecord<K, V>;
-  using difference_type = std::ptrdiff_t;
-  using reference = const BorrowedRecord<K, V>;  ///< const, so that `auto&` binds to it
-  /// Holds a record for the expression that uses operator->. Threading: one thread.
-  struct pointer {
-    reference record;
-    const value_type* operator->() const noexcept { return &record; }
-  };
-
-  LazyIterator() noexcept = default;
-  /// Starts at the first record at or after a partition of `data`, which is the record number `index` in the poll.
-  LazyIterator(const FetchedRecords& data, std::size_t partition, std::size_t index) noexcept;
-  /// Starts at the record number `index` of `decoded`.
-  LazyIterator(const value_type* decoded, std::size_t index) noexcept : decoded_(decoded), index_(index) {}
-
-  [[nodiscard]] [[gnu::always_inline]] inline reference operator*() const;
-  [[nodiscard]] pointer operator->() const { return {**this}; }
-  LazyIterator& operator++() noexcept;
-  LazyIterator operator++(int) noexcept;
-  bool operator==(const LazyIterator& other) const noexcept { return index_ == other.index_; }
-
- private:
-  [[nodiscard]] [[gnu::noinline]] static value_type copyOf(const value_type& record) { return record; }
-  void enterRun() noexcept;
-
-  const value_type* decoded_ = nullptr;
-  std::size_t index_ = 0;
-  // These point into the vectors of FetchedRecords, so they stay valid if it is moved.
-  const PartitionRun* partition_ = nullptr;
-  const RecordRun* runs_ = nullptr;
-  const RecordMemory::Owner* owners_ = nullptr;
-  std::size_t run_ = 0;
-  std::size_t runCount_ = 0;
-  const std::byte* at_ = nullptr;
-  std::int32_t leftInRun_ = 0;
-};
+void buildRecords(PollResult& result);
 
 // Implementation details follow.
 
@@ -224,52 +194,69 @@ void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>&
   }
 }
 
-template <class K, class V>
-inline LazyIterator<K, V>::LazyIterator(const FetchedRecords& data, std::size_t partition, std::size_t index) noexcept
-    : index_(index), runs_(data.runs.data()), owners_(data.owners.data()), runCount_(data.runs.size()) {
-  if (partition == data.partitions.size()) return;
-  partition_ = &data.partitions[partition];
-  run_ = partition_->firstRun;
-  enterRun();
-}
-
-template <class K, class V>
-inline auto LazyIterator<K, V>::operator*() const -> reference {
-  if (decoded_ != nullptr) [[unlikely]] {
-    // Returning the call's result directly would force every record into memory, with all its unused fields.
-    value_type copy = copyOf(decoded_[index_]);
-    return {std::move(copy)};
+template <class T>
+[[gnu::always_inline]] inline void assignField(std::optional<T>& field, const std::byte* at, std::int32_t size) {
+  if constexpr (!WireView<T>) {
+    // Without the limit, each field would end up with the capacity of the largest that it ever held.
+    constexpr std::size_t kSpareBytes = 256;
+    const auto length = static_cast<std::size_t>(size);
+    if (field && size >= 0 && field->capacity() <= 2 * length + kSpareBytes) [[likely]] {
+      field->resize(length);
+      std::copy_n(reinterpret_cast<const typename T::value_type*>(at), length, field->data());
+      return;
+    }
+    field.reset();
   }
-  const RecordRun& run = runs_[run_];
-  return plainRecord<K, V>(*partition_->partition, run, decodeRecord(run, at_), owners_[run.owner]);
+  field = plainField<T>(at, size);
+}
+
+/// Like makeRecord(), but reuses the memory of the key and the value.
+template <class K, class V>
+[[gnu::always_inline]] inline void assignRecord(ConsumerRecord<K, V>& record, const TopicPartition& partition,
+                                                const RecordRun& run, const RawRecord& raw,
+                                                const RecordMemory::Owner& owner) {
+  const auto fields = plainRecord<BytesView, BytesView>(partition, run, raw, owner);
+  record.topic = fields.topic;
+  record.partition = fields.partition;
+  record.offset = fields.offset;
+  record.timestamp = fields.timestamp;
+  record.timestampType = fields.timestampType;
+  record.serializedKeySize = fields.serializedKeySize;
+  record.serializedValueSize = fields.serializedValueSize;
+  record.deliveryCount = fields.deliveryCount;
+  record.headers = fields.headers;
+  record.leaderEpoch = fields.leaderEpoch;
+  record.source.key = raw.key;
+  record.source.value = raw.value;
+  record.source.memory.borrow(&owner);
+  assignField(record.key, raw.key, raw.keySize);
+  assignField(record.value, raw.value, raw.valueSize);
 }
 
 template <class K, class V>
-inline auto LazyIterator<K, V>::operator++() noexcept -> LazyIterator& {
-  ++index_;
-  if (leftInRun_ > 1) [[likely]] {
-    --leftInRun_;
-    at_ = recordEnd(at_);
-  } else {
-    ++run_;
-    enterRun();
+void buildRecords(PollResult& result) {
+  using Records = std::vector<ConsumerRecord<K, V>>;
+  const FetchedRecords& fetched = result.fetched;
+  // If memory runs out, the application never gets the result, and the next poll must return its records.
+  const ResultUse use = result.use.exchange(ResultUse::InTransit, std::memory_order_relaxed);
+  // Growing would copy the old records, whose borrowed owners are gone.
+  if (!result.built || static_cast<Records*>(result.built.get())->capacity() < fetched.count)
+    result.built = std::make_shared<Records>();
+  Records& records = *static_cast<Records*>(result.built.get());
+  records.resize(fetched.count);
+
+  ConsumerRecord<K, V>* record = records.data();
+  for (const PartitionRun& partition : fetched.partitions) {
+    for (const RecordRun& run : std::span(fetched.runs).subspan(partition.firstRun, partition.runCount)) {
+      const std::byte* at = run.first;
+      for (std::int32_t left = run.count; left > 0; --left, ++record) {
+        const RawRecord raw = decodeRecord(run, at);
+        assignRecord(*record, *partition.partition, run, raw, fetched.owners[run.owner]);
+        at = raw.end;
+      }
+    }
   }
-  return *this;
-}
-
-template <class K, class V>
-inline auto LazyIterator<K, V>::operator++(int) noexcept -> LazyIterator {
-  LazyIterator before = *this;
-  ++*this;
-  return before;
-}
-
-template <class K, class V>
-inline void LazyIterator<K, V>::enterRun() noexcept {
-  if (run_ >= runCount_) return;
-  while (run_ >= partition_->firstRun + partition_->runCount) ++partition_;
-  at_ = runs_[run_].first;
-  leftInRun_ = runs_[run_].count;
+  result.use.store(use, std::memory_order_relaxed);
 }
 
 }  // namespace klamm::detail

@@ -4,7 +4,7 @@
 #include <klamm/config.h>
 #include <klamm/detail/consumer_backend.h>
 #include <klamm/detail/export.h>
-#include <klamm/detail/fetched_records.h>
+#include <klamm/detail/poll_result.h>
 #include <klamm/error.h>
 #include <klamm/metrics.h>
 #include <klamm/record.h>
@@ -56,7 +56,7 @@ class KLAMM_EXPORT ShareConsumerBackend {
   virtual Error subscription(std::vector<std::string>& out) = 0;
   /// Fails with SerializationFailed if the decoder rejects the first record. `maxRecords` and `onlyTakes` must not be
   /// set in `options`.
-  virtual Error poll(Millis timeout, FetchedRecords& out, const PollOptions& options = {}) = 0;
+  virtual Error poll(Millis timeout, SharedResult& out, const PollOptions& options = {}) = 0;
   virtual Error acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                             AcknowledgeType type) = 0;
   virtual Error commitSync(Timeout timeout, AcknowledgementResults& out) = 0;

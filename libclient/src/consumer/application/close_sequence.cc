@@ -2,9 +2,9 @@
 // on the application's thread. In Java, this is the consumer's close() with ConsumerCoordinator.close(). close()
 // "blocks" until the last step; after closeAsync(), each poll() performs the steps that are due.
 //
-// Records are "abandoned" if the application may not have processed the last ones that it polled. Nothing is committed
-// then, and the listener hears that the partitions are lost. A RevocationToken lets the listener of an asynchronous
-// close finish its work, and commit it, before the member leaves.
+// With manual commits, records are "abandoned" if the application may not have processed those that it has polled. The
+// listener then hears that the partitions are lost, and cannot commit. A RevocationToken lets the listener of an
+// asynchronous close finish its work, and commit it, before the member leaves.
 //
 // Invariants:
 // - No step is skipped, even after a timeout, a failure or an exception. That would leave the group waiting for the
@@ -17,9 +17,6 @@
 #include "consumer/application/close_sequence.h"
 
 #include <algorithm>
-#include <atomic>
-#include <cstdint>
-#include <cstdlib>
 #include <utility>
 
 #include "base/check.h"
@@ -27,13 +24,6 @@
 #include "consumer/common/scope_exit.h"
 
 namespace klamm::consumer {
-namespace {
-
-constexpr std::int64_t kMaxExitHandlers = 1000;  ///< they cannot be removed
-std::atomic<std::int64_t> exitHandlers = 0;
-thread_local bool isExiting = false;  ///< other threads may still end their work in good order
-
-}  // namespace
 
 Millis timeToLeave(const GroupSettings& group, const CloseOptions& options) noexcept {
   // During a join, LeaveGroup needs another connection, which takes about nine round trips with TLS and SCRAM.
@@ -44,19 +34,7 @@ Millis timeToLeave(const GroupSettings& group, const CloseOptions& options) noex
   return isDue ? std::min(options.timeout / 3, kLongest) : Millis(0);
 }
 
-void CloseSequence::watchExit() noexcept {
-  // A consumer that gets its first records while exit() is already running cannot be interrupted by it.
-  if (isExiting || std::exchange(watchesExit_, true)) return;
-  // A handler runs before the destructors of only those static objects that already exist, so each consumer adds one.
-  if (++exitHandlers <= kMaxExitHandlers) static_cast<void>(std::atexit([] { isExiting = true; }));
-}
-
-void CloseSequence::abandonRecordsIfExiting() noexcept {
-  // Only a consumer that has returned records has any to abandon. If it has begun to close, it was done with them.
-  if (isExiting && watchesExit_ && !hasBegun()) abandonsRecords_ = true;
-}
-
-Error CloseSequence::begin(const CloseOptions& options, bool hasUnfinishedRecords) {
+Error CloseSequence::begin(const CloseOptions& options, bool abandonsRecords) {
   if (Error error = checkTimeout(options.timeout)) return error;
   // The caller is a listener or callback of the close that is under way.
   if (isRunning_) return {};
@@ -75,9 +53,7 @@ Error CloseSequence::begin(const CloseOptions& options, bool hasUnfinishedRecord
     commitsEndAt_ = std::min(commitsEndAt_, deadline - reserved);
   }
 
-  // An exception that is unwinding the stack may have interrupted the processing of records, and an event loop may have
-  // dropped the result of an asyncPoll(). A commit would skip those records.
-  if (hasUnfinishedRecords || std::uncaught_exceptions() > exceptionsAtStart_) abandonsRecords_ = true;
+  if (abandonsRecords) abandonsRecords_ = true;
   return {};
 }
 
@@ -183,7 +159,7 @@ void CloseSequence::runStep() {
 
 void CloseSequence::startFinalCommit() {
   restartRequestTimeout();
-  if (!settings_.autoCommit || abandonsRecords_) return;
+  if (!settings_.autoCommit) return;
 
   OffsetMap offsets;
   {

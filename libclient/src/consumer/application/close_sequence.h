@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <exception>
 #include <memory>
 #include <vector>
 
@@ -64,12 +63,8 @@ class CloseSequence {
                 Reconciler& reconciler)
       : settings_(settings), shared_(shared), link_(link), commits_(commits), reconciler_(reconciler) {}
 
-  /// Call when a poll returns records. In the constructor, it would be too early.
-  void watchExit() noexcept;
-  /// For the destructor. exit() may have interrupted the processing of records, and Java commits nothing then either.
-  void abandonRecordsIfExiting() noexcept;
   /// Performs no step yet. A second call can only shorten the timeout, or abandon the records.
-  [[nodiscard]] Error begin(const CloseOptions& options, bool hasUnfinishedRecords);
+  [[nodiscard]] Error begin(const CloseOptions& options, bool abandonsRecords);
   /// Calls `callback` after the last step, or at once if that is past.
   void whenClosed(DoneCallback callback);
   /// Performs the steps, and returns early if one has to wait past `until`. After the last step, throws the first
@@ -88,7 +83,7 @@ class CloseSequence {
   [[nodiscard]] bool needsPoll() const noexcept { return hasBegun() && !isClosed() && !isRunning_; }
   /// Returns true if a poll() in progress must return, because its listener or callback has begun to close.
   [[nodiscard]] bool endsPoll() const noexcept { return isClosed() || needsPoll(); }
-  /// Returns true if nothing may be committed, because the application may not have processed its last records.
+  /// Returns true if the listener must not commit, because the application may not have processed its last records.
   [[nodiscard]] bool abandonsRecords() const noexcept { return abandonsRecords_; }
 
  private:
@@ -108,14 +103,12 @@ class CloseSequence {
   DriverLink& link_;
   CommitSender& commits_;
   Reconciler& reconciler_;
-  const int exceptionsAtStart_ = std::uncaught_exceptions();
 
   Step step_ = Step::Open;
   GroupMembershipOperation operation_ = {};
   TimePoint deadline_ = kNever;
   TimePoint commitsEndAt_ = kNever;  ///< the deadline of all steps before the leave
   TimePoint requestsEndAt_ = kNever;
-  bool watchesExit_ = false;
   bool abandonsRecords_ = false;
   bool blocks_ = false;                           ///< close() has been called
   bool isRunning_ = false;                        ///< run() is on the stack, and may have called the application

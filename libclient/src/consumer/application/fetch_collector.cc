@@ -19,6 +19,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <new>
 #include <optional>
 #include <utility>
 
@@ -95,10 +96,11 @@ struct FetchCollector::Round {
 };
 
 FetchCollector::FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread,
-                               DriverLink& link, UnfinishedRecords& unfinished)
-    : settings_(settings), shared_(shared), link_(link), unfinished_(unfinished), helper_([&thread](net::Task task) {
-        thread.post(std::move(task));
-      }) {}
+                               DriverLink& link)
+    : settings_(settings),
+      shared_(shared),
+      link_(link),
+      helper_([&thread](net::Task task) { thread.post(std::move(task)); }) {}
 
 bool FetchCollector::hasWork(ConsumerShared& shared) {
   for (const FetchBuffer::Queue& queue : shared.fetched) {
@@ -134,9 +136,6 @@ Error FetchCollector::collect(detail::FetchedRecords& out, const detail::PollOpt
     // The fetcher may have stopped because the buffer was full.
     if (round.hasFreed) link_.continueFetching();
     KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
-    // An event loop may drop the result of an asyncPoll(), or stop before it is processed. It must not be committed
-    // then.
-    if (options.isAsync) unfinished_.track(out);
     // An interrupted deserializer fails for a good record, which the application might then skip. Report the wakeup
     // instead, or nothing for a stop. The record stays buffered, so if it is really bad, the next poll says so.
     if (error.code() == ErrorCode::SerializationFailed && interruption.isInterrupted()) error = link_.takeWakeup();
@@ -166,7 +165,7 @@ void FetchCollector::putBack(const std::vector<detail::PartitionRun>& unseen,
     for (const detail::PartitionRun& run : unseen) {
       PartitionState* state = subscriptions.partitions().edit(*run.partition);
       // Only undo the poll's own progress. Since then, the partition may have been revoked, begun a reset or moved
-      // back. After the application's seek, `from` is INT64_MAX.
+      // back.
       if (state != nullptr && state->hasPosition() && run.from < state->position.offset)
         subscriptions.startAt(*state, {.offset = run.from, .leaderEpoch = state->position.leaderEpoch},
                               /*validate=*/false);
@@ -175,12 +174,26 @@ void FetchCollector::putBack(const std::vector<detail::PartitionRun>& unseen,
   link_.postRun();
 }
 
-void FetchCollector::putBackDropped() noexcept {
-  if (const auto dropped = unfinished_.takeDropped(); !dropped.empty()) putBack(dropped, nullptr);
+void FetchCollector::rewind(const detail::PartitionRun& run, const detail::RecordPlace& to) noexcept {
+  const auto epoch = to.leaderEpoch >= 0 ? std::optional(to.leaderEpoch) : std::nullopt;
+  try {
+    if (restoreTaken(*run.partition, {to.offset, epoch})) return;
+  } catch (const std::bad_alloc&) {  // fetching the records again needs no memory here
+  }
+  {
+    const MutexLock lock(shared_.mutex);
+    PartitionState* state = shared_.subscriptions.partitions().edit(*run.partition);
+    // Since the poll, the partition may have been dropped, assigned again or reset.
+    if (state == nullptr || state->name != run.partition || !state->hasPosition()) return;
+    if (state->position.offset <= to.offset) return;
+    shared_.subscriptions.startAt(*state, {to.offset, epoch, state->position.leaderEpoch},
+                                  /*validate=*/state->phase == PartitionState::Phase::AwaitValidation);
+  }
+  link_.postRun();
 }
 
-/// A language binding puts back records that it cannot deliver yet, as when their schema is still being fetched. Unlike
-/// a seek, this needs no new fetch.
+/// A loop may end early, and a language binding puts back records that it cannot deliver yet. Unlike a seek, this needs
+/// no new fetch, which could have to wait for the one in flight.
 bool FetchCollector::restoreTaken(const TopicPartition& partition, const OffsetAndMetadata& to) {
   const MutexLock lock(shared_.mutex);
   PartitionState* state = shared_.subscriptions.partitions().edit(partition);
@@ -236,7 +249,7 @@ bool FetchCollector::pickEntry(Round& round) {
         --round.queuesLeft;
         break;
       case EntryStatus::Readable:
-        // Records that were put back are returned without newer ones. The binding may put them all back again, and each
+        // Records that were put back are returned without newer ones. They may all be put back again, and each
         // such poll would otherwise drain more entries and allow more fetches, so that the buffer grows without limit.
         if (round.hasTakenRewound && !entry.wasRewound()) return false;
         round.entry = &entry;
@@ -281,7 +294,7 @@ Error FetchCollector::takeEntry(Round& round) {
     // take() fails only if it has not moved the position. After any progress, it leaves the error to its next call.
     if (status) {
       mergeLastTwoRuns(out.partitions);
-      // A rewound entry may have had only markers left. The binding then has nothing to put back.
+      // A rewound entry may have had only markers left. There is then nothing to put back.
       if (entry.wasRewound() && out.count > count) round.hasTakenRewound = true;
       advanceRound(round, entry);
       return {};
@@ -322,9 +335,8 @@ void FetchCollector::advanceRound(Round& round, const FetchedPartition& entry) {
   const bool keepsTurn =
       wasCutShort || entry.stopsAtError() || mustFinishBatch(shared_.fetched, entry) || extendsTurn(entry);
 
-  // A binding may put back what it has only taken, so such entries are kept for restoreTaken(). If the queue is gone,
-  // removeEntry() has ended the turn already.
-  const bool hasQueue = !entry.drained() || removeEntry(round, /*keeps=*/round.options.onlyTakes);
+  // A drained entry is kept for restoreTaken(). If the queue is gone, removeEntry() has ended the turn already.
+  const bool hasQueue = !entry.drained() || removeEntry(round, /*keeps=*/true);
   if (!hasQueue || !stops) return;
   if (keepsTurn) {
     round.queuesLeft = 0;

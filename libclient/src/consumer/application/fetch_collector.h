@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "consumer/application/driver_link.h"
-#include "consumer/common/unfinished_records.h"
 #include "consumer/fetch/decompression_helper.h"
 
 namespace klamm::consumer {
@@ -16,8 +15,7 @@ namespace klamm::consumer {
 /// Threading: the application's thread. A deserializer may call the consumer during collect().
 class FetchCollector {
  public:
-  FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread, DriverLink& link,
-                 UnfinishedRecords& unfinished);
+  FetchCollector(const ConsumerSettings& settings, ConsumerShared& shared, DriverThread& thread, DriverLink& link);
 
   /// Returns true if collect() would read an entry of the buffer, or free a stale one.
   [[nodiscard]] static bool hasWork(ConsumerShared& shared) KLAMM_REQUIRES(shared.mutex);
@@ -25,10 +23,10 @@ class FetchCollector {
   [[nodiscard]] Error collect(detail::FetchedRecords& out, const detail::PollOptions& options);
   /// Returns true during collect(). The caller is then a deserializer, which must not clear the buffer.
   [[nodiscard]] bool isCollecting() const noexcept { return isCollecting_; }
-  /// Puts back the result of the last asyncPoll() if it was destroyed unread. Call it before reading a position.
-  void putBackDropped() noexcept;
-  /// Returns a partition's records from `to` onwards to the front of the buffer, after a poll with
-  /// PollOptions::onlyTakes. Returns false, and changes nothing, if they have to be fetched again.
+  /// Makes a record of the last poll the next one of its partition, unless the position is no longer past it.
+  void rewind(const detail::PartitionRun& run, const detail::RecordPlace& to) noexcept;
+  /// Returns a partition's records from `to` onwards to the front of the buffer, after the poll that took them.
+  /// Returns false, and changes nothing, if they have to be fetched again.
   [[nodiscard]] bool restoreTaken(const TopicPartition& partition, const OffsetAndMetadata& to);
 
   void disableDecompressionHelper() noexcept { helper_.disable(); }
@@ -55,7 +53,6 @@ class FetchCollector {
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
   DriverLink& link_;
-  UnfinishedRecords& unfinished_;
   DecompressionHelper helper_;
   FetchBuffer::Queue drained_;     ///< by the last collect(), for restoreTaken()
   TimePoint turnEndsAt_ = kNever;  ///< see extendsTurn()

@@ -140,7 +140,8 @@ NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<Cons
       autoCommit_(settings_, *shared_, commits_),
       reconciler_(settings_, shared_, link_, commits_, autoCommit_, membership_),
       closing_(settings_, *shared_, link_, commits_, reconciler_),
-      collector_(settings_, *shared_, *thread_, link_, unfinished_) {}
+      unfinished_(settings_.followsLoop),
+      collector_(settings_, *shared_, *thread_, link_) {}
 
 void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
   const detail::CancellationGuard noCancel;
@@ -151,9 +152,8 @@ void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_
 }
 
 NetworkConsumer::~NetworkConsumer() {
-  closing_.abandonRecordsIfExiting();
   try {
-    (void)close(kCloseTimeout);
+    (void)closeNow({.timeout = kCloseTimeout}, /*isDestroyed=*/true);
   } catch (const std::exception& thrown) {  // from a listener or callback; close() still completed
     thread_->log().warn("closing the consumer: a listener or callback threw: {}", thrown.what());
   } catch (...) {
@@ -274,9 +274,9 @@ Error NetworkConsumer::unsubscribe() {
   if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
 
   // Tell the listener first, while it can still commit. The member leaves even if the listener throws.
+  rewind(unfinished_.atClose(isUnwinding()));
   FirstException thrown;
   thrown.run([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
-  unfinished_.forget();        // their positions are dropped, so nothing can commit them
   if (!closing_.isClosed()) {  // the listener may have closed the consumer
     pollIntervalCheck_.reset();
     reconciler_.leave("the consumer unsubscribed from all topics");
@@ -294,10 +294,9 @@ Error NetworkConsumer::assign(TopicPartitions partitions) {
       return Error(ErrorCode::IllegalArgument, "topic partitions to assign to cannot have null or empty topic");
   }
 
-  // As in Java, this is the last chance to commit the partitions being dropped. But the application may not have
-  // processed the records of an asyncPoll() yet, and a binding may still hold those of takeRecords(). A commit would
-  // skip them.
-  if (unfinished_.empty() && !hasOnlyTaken_) autoCommit_.commitIfDue(clock_.now());
+  // As in Java, this is the last chance to commit the partitions being dropped. But the loop may not have finished the
+  // last poll, and a binding may still hold the records of takeRecords(). A commit would skip them.
+  if (!unfinished_.hasAny(unfinished_.atClose(isUnwinding())) && !hasOnlyTaken_) autoCommit_.commitIfDue(clock_.now());
   {
     const MutexLock lock(shared_->mutex);
     if (auto status = shared_->subscriptions.assignByUser(partitions); !status) return status.error();
@@ -378,6 +377,21 @@ Error NetworkConsumer::extendRevocation(RevocationToken& out) {
 
 Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
   Guard guard(*this, /*isCancellable=*/true);
+  if (Error error = beginPoll(guard, timeout)) return error;
+  return runPoll(guard, timeout, out, options);
+}
+
+Error NetworkConsumer::poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) {
+  Guard guard(*this, /*isCancellable=*/true);
+  if (Error error = beginPoll(guard, timeout)) return error;
+  detail::SharedResult result = unfinished_.prepare();
+  if (Error error = runPoll(guard, timeout, result->fetched, options)) return error;
+  unfinished_.track(result, options.isAsync);
+  out = std::move(result);
+  return {};
+}
+
+Error NetworkConsumer::beginPoll(const Guard& guard, Millis timeout) {
   // After closeAsync(), the polls perform the close. That must go on even if the consumer has failed, but not in a
   // second thread or a forked child.
   if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();
@@ -385,9 +399,22 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   // A deserializer's poll would change the buffer that the outer poll is reading, and so discard or repeat records.
   if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
 
-  // Polling again says that the previous records are finished, unless the application never saw them.
-  collector_.putBackDropped();
+  // A poll that only performs the close does not mean that the application goes on after the record in hand.
+  rewind(closing_.needsPoll() ? unfinished_.atClose(/*isUnwinding=*/false) : unfinished_.atNextPoll());
+  return {};
+}
+
+void NetworkConsumer::rewind(Finished finished) noexcept {
+  // Each partition returns to the front of the buffer, so this order restores theirs.
+  const auto runs = unfinished_.runs();
+  for (auto run = runs.rbegin(); run != runs.rend(); ++run) {
+    if (const auto first = unfinished_.firstOf(*run, finished)) collector_.rewind(*run, *first);
+  }
   unfinished_.forget();
+}
+
+Error NetworkConsumer::runPoll(Guard& guard, Millis timeout, detail::FetchedRecords& out,
+                               const detail::PollOptions& options) {
   hasOnlyTaken_ = options.onlyTakes;
 
   if (options.onlyTakes) {
@@ -632,10 +659,7 @@ Error NetworkConsumer::commitAndCollect(const PollWork& work, detail::FetchedRec
   // Commit first, so that the commit covers only the records of earlier polls.
   if (work.commits) autoCommit_.commitIfDue(work.now);
   if (!work.readsRecords) return {};
-  Error error = collector_.collect(out, options);
-  // From now on, exit() may interrupt the processing of records. The destructor must then not commit them.
-  if (out.count > 0) closing_.watchExit();
-  return error;
+  return collector_.collect(out, options);
 }
 
 Error NetworkConsumer::runEvents(TimePoint now, bool listenerMayContinue) {
@@ -697,7 +721,10 @@ void NetworkConsumer::rearm() noexcept {
   const PollWork work = nextWork(clock_.now());
   // Records that a poll has left in the buffer cause no further change, so the descriptor must be readable now.
   // But a poll takes none without `readsRecords`, nor those of a paused partition, so they would make the loop spin.
-  const bool hasRecords = work.readsRecords && FetchCollector::hasWork(*shared_);
+  // Nor does a loop that ends early cause a change, so one more poll follows each result. asyncPoll() needs none,
+  // because it polls before it waits.
+  const bool mayRewind = unfinished_.followsLoop() && !unfinished_.runs().empty() && !unfinished_.isAsync();
+  const bool hasRecords = work.readsRecords && (mayRewind || FetchCollector::hasWork(*shared_));
   const TimePoint due = hasRecords ? kNow : std::min(work.due, readyBy_);
 
   // Ask the driver to signal the next change, unless the descriptor is readable anyway. Without a subscription or a
@@ -724,19 +751,16 @@ Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
 
 Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   if (Error error = checkHasGroup()) return error;
-  // The consumer abandons its records if it closes after an exception, exit() or a stopped event loop has interrupted
-  // their processing. A listener's commit during that close would skip them.
+  // A listener's commit would skip the records whose processing was interrupted; see closeNow().
   if (closing_.abandonsRecords()) {
     return Error(ErrorCode::CommitFailed,
                  "offsets were not committed, because the consumer is closing with records that may be unprocessed");
   }
 
   // The positions must not include records that the application never saw.
-  collector_.putBackDropped();
+  if (unfinished_.isDropped()) rewind(Finished::None);
   if (!offsets) {
-    // Committing all positions says that all records are finished. Leave out the new partitions whose listener may not
-    // have reached its seek.
-    unfinished_.finishAll();
+    // Leave out the new partitions whose listener may not have reached its seek.
     const MutexLock lock(shared_->mutex);
     offsets = reconciler_.withoutUnconfirmed(shared_->subscriptions.allConsumed());
   }
@@ -744,7 +768,7 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
     if (offset.offset < 0)
       return Error(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
   }
-  unfinished_.finishUpTo(*offsets);
+  unfinished_.noteCommit(*offsets);  // so that no automatic commit goes back
   return {};
 }
 
@@ -825,10 +849,10 @@ Error NetworkConsumer::putBack(const TopicPartition& partition, OffsetAndMetadat
   if (guard.error()) return guard.error();
   // As in seek(), a negative epoch means none.
   if (first.leaderEpoch.value_or(0) < 0) first.leaderEpoch.reset();
-  // Only takeRecords() keeps the batches that it has read to their end. Any other records must be fetched again.
-  // So must those for which restoreTaken() returns false: they are no longer in memory, or have become stale.
-  const bool isRestored = hasOnlyTaken_ && collector_.restoreTaken(partition, first);
-  return isRestored ? Error() : seek(partition, std::move(first));
+  // The records must be fetched again if they are no longer in memory, or have become stale.
+  if (!collector_.restoreTaken(partition, first)) return seek(partition, std::move(first));
+  unfinished_.noteSeek(partition);
+  return {};
 }
 
 Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata to) {
@@ -881,12 +905,19 @@ Error NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
   return reset(partitions, ResetPolicy::Kind::Latest);
 }
 
+/// Moves nothing, because the application may yet go through the rest of its result.
+std::int64_t NetworkConsumer::nextOffset(const PartitionState& state) const noexcept {
+  const auto runs = unfinished_.runs();
+  const auto run = std::ranges::find(runs, state.name, &detail::PartitionRun::partition);
+  const auto first = run == runs.end() ? std::nullopt : unfinished_.firstOf(*run, unfinished_.atNextPoll());
+  return first ? std::min(first->offset, state.position.offset) : state.position.offset;
+}
+
 Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = deadlineOf(timeout);
-  collector_.putBackDropped();  // the application may commit the result
 
   for (;;) {
     std::uint64_t seen = 0;
@@ -900,7 +931,7 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
       // In the other phases, the position is unknown or may have been truncated. During the check of a topic's new id,
       // it may belong to a deleted topic.
       if (state->phase == PartitionState::Phase::Fetching && !state->awaitsTopicCheck) {
-        out = state->position.offset;
+        out = nextOffset(*state);
         return {};
       }
       if (Error error = shared_->takeError()) return error;
@@ -977,6 +1008,7 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
     const PartitionState* state = shared_->subscriptions.partitions().find(partition);
     if (state == nullptr) return notAssigned(partition);
     out = state->lag(settings_.fetch.readCommitted);
+    if (out) *out += state->position.offset - nextOffset(*state);
     // The end counts as unknown until a response has given it, and again once the position has passed it. One lookup at
     // a time is enough, however often the application asks.
     if (state->knowsEnd(settings_.fetch.readCommitted) || state->endLookUp.isOpen()) return {};
@@ -1173,13 +1205,21 @@ Error NetworkConsumer::releaseResets(const OffsetMap& committed) {
 
 // ---- closing --------------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::close(const CloseOptions& options) {
+Error NetworkConsumer::close(const CloseOptions& options) { return closeNow(options, /*isDestroyed=*/false); }
+
+Error NetworkConsumer::closeNow(const CloseOptions& options, bool isDestroyed) {
   if (!owningProcess_.isCurrent()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   // A consumer that has failed must still close, and closing twice is no error.
   if (!guard.entered()) return guard.error();
   if (closing_.isClosed()) return checkTimeout(options.timeout);
-  if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/!unfinished_.empty())) return error;
+
+  // With manual commits, no loop says what is finished, so a listener's commit could skip interrupted work. An event
+  // loop that stops, and exit() inside a loop, interrupt it without an exception.
+  const bool isInterrupted = unfinished_.isAsync() || (isDestroyed && unfinished_.hasIterator());
+  const bool isUncommitted = isInterrupted && !closing_.hasBegun() && unfinished_.hasAny(Finished::Committed);
+  if (Error error = closing_.begin(options, !settings_.followsLoop && (isUnwinding() || isUncommitted))) return error;
+  rewind(unfinished_.atClose(isUnwinding()));
   closing_.runToEnd();
   return {};
 }
@@ -1187,11 +1227,7 @@ Error NetworkConsumer::close(const CloseOptions& options) {
 Error NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback callback) {
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
-  // close() may come from a destructor after the loop has stopped. This call comes from a loop that still runs, so the
-  // records that the application has seen count as finished.
-  if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/false)) return error;
-  collector_.putBackDropped();
-  unfinished_.finishAll();
+  if (Error error = closing_.begin(options, /*abandonsRecords=*/false)) return error;
   if (callback) closing_.whenClosed(std::move(callback));
   return {};
 }

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <exception>
 #include <map>
 #include <memory>
 #include <new>
@@ -49,6 +50,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Error assignment(TopicPartitions& out) override;
   Error subscription(std::vector<std::string>& out) override;
   Error poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options = {}) override;
+  Error poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options = {}) override;
   Error commitSync(std::optional<OffsetMap> offsets, Timeout timeout) override;
   Error commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) override;
   Error putBack(const TopicPartition& partition, OffsetAndMetadata first) override;
@@ -113,7 +115,18 @@ class NetworkConsumer final : public detail::ConsumerBackend {
     std::uint64_t changes = 0;  ///< set by beginPass(): the count that a wait after this pass starts from
   };
 
-  // poll() calls one of these four.
+  /// Checks the call, and puts back the unfinished records of the last poll.
+  [[nodiscard]] Error beginPoll(const Guard& guard, Millis timeout);
+  [[nodiscard]] Error runPoll(Guard& guard, Millis timeout, detail::FetchedRecords& out,
+                              const detail::PollOptions& options);
+  /// Moves the positions back to the records of the last poll that are not `finished`, and forgets that poll.
+  void rewind(Finished finished) noexcept;
+  /// Returns the offset at which the next poll continues.
+  [[nodiscard]] std::int64_t nextOffset(const PartitionState& state) const noexcept;
+  [[nodiscard]] bool isUnwinding() const noexcept { return std::uncaught_exceptions() > exceptionsAtStart_; }
+  [[nodiscard]] Error closeNow(const CloseOptions& options, bool isDestroyed);
+
+  // runPoll() calls one of these four.
   /// Runs the events and takes records. Waits for up to `timeout` if there are none.
   [[nodiscard]] Error pollForRecords(TimePoint now, Millis timeout, detail::FetchedRecords& out,
                                      const detail::PollOptions& options);
@@ -179,6 +192,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
 
   const ConsumerSettings settings_;
   const OwningProcess owningProcess_;
+  const int exceptionsAtStart_ = std::uncaught_exceptions();
   std::shared_ptr<ReadySignal> ready_;      ///< null until readyDescriptor()
   std::shared_ptr<ConsumerShared> shared_;  ///< a RevocationToken holds it weakly
   std::unique_ptr<DriverThread> thread_;

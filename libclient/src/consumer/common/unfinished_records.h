@@ -1,39 +1,70 @@
 #pragma once
-// The records of the last asyncPoll(), while the application may still be working on them.
+// Knows which records of the last poll the application has finished.
 
-#include <klamm/detail/consumer_backend.h>
+#include <klamm/detail/poll_result.h>
+#include <klamm/record.h>
 
-#include <atomic>
-#include <memory>
-#include <vector>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
 
 namespace klamm::consumer {
 
-/// A loop that stops abandons its coroutines without an exception, so close() cannot assume that they were done.
-/// Asio's `||` operator may even destroy a result that the application never saw.
-///
+/// The records of a poll that count as finished.
+enum class Finished : std::uint8_t {
+  All,
+  Reached,    ///< those that the loop has moved past, and the one in hand
+  Passed,     ///< those that it has moved past
+  Committed,  ///< only those that an explicit commit covers, which the values above include too
+  None,
+};
+
+/// Keeps the result of the last poll, in which the application's loop leaves its marks.
 /// Threading: the application's thread. Any thread may read or destroy the result.
 class UnfinishedRecords {
  public:
-  /// Returns true if all records are finished.
-  [[nodiscard]] bool empty() const noexcept;
-  /// Remembers the result of a poll, and gives it a read state.
-  void track(detail::FetchedRecords& records);
-  /// Returns true if the result still exists, but the application has not looked at it.
-  [[nodiscard]] bool isUnread() const noexcept { return !runs_.empty() && *readState_ == detail::ReadState::Unread; }
-  /// Returns the partitions that must be read again, because the result was destroyed unread. Forgets them.
-  [[nodiscard]] std::vector<detail::PartitionRun> takeDropped() noexcept;
-  /// The application has chosen a position, which takeDropped() must not undo.
+  /// Without `followsLoop`, a result is wholly finished as soon as the application has seen it.
+  explicit UnfinishedRecords(bool followsLoop) noexcept : followsLoop_(followsLoop) {}
+
+  /// Returns an empty result for a poll to fill.
+  [[nodiscard]] detail::SharedResult prepare();
+  /// Remembers that result, or makes it null if it is still empty.
+  void track(detail::SharedResult& result, bool isAsync) noexcept;
+  void forget() noexcept;
+
+  // These three are the rules.
+  [[nodiscard]] Finished atNextPoll() const noexcept;
+  /// For a share consumer's commit, after which the loop may go on.
+  [[nodiscard]] Finished atAcknowledgement() const noexcept;
+  [[nodiscard]] Finished atClose(bool isUnwinding) const noexcept;
+
+  /// Returns the partitions of the result.
+  [[nodiscard]] std::span<const detail::PartitionRun> runs() const noexcept;
+  /// Returns the first unfinished record of one of runs(), unless a seek has replaced it.
+  [[nodiscard]] std::optional<detail::RecordPlace> firstOf(const detail::PartitionRun& run,
+                                                           Finished finished) const noexcept;
+  [[nodiscard]] bool hasAny(Finished finished) const noexcept;
+  /// Returns true if the result was destroyed before the application saw it.
+  [[nodiscard]] bool isDropped() const noexcept;
+  [[nodiscard]] bool isAsync() const noexcept { return last_ && last_->isAsync; }
+  [[nodiscard]] bool hasIterator() const noexcept { return last_ && last_->hasIterator(); }
+  [[nodiscard]] bool followsLoop() const noexcept { return followsLoop_; }
+
   void noteSeek(const TopicPartition& partition) noexcept;
-  /// takeDropped() still returns finished records, because a commit may come while Asio holds the result.
-  void finishAll() noexcept;
-  /// Finishes the partitions whose records all precede these offsets.
-  void finishUpTo(const OffsetMap& offsets);
-  void forget() noexcept { runs_.clear(); }
+  void noteCommit(const OffsetMap& offsets) noexcept;
 
  private:
-  std::vector<detail::PartitionRun> runs_;                     ///< a finished one has a count of 0
-  std::shared_ptr<std::atomic<detail::ReadState>> readState_;  ///< of the result that runs_ belongs to
+  [[nodiscard]] detail::ResultUse use() const noexcept { return last_->use.load(std::memory_order_relaxed); }
+  [[nodiscard]] bool hasLoop() const noexcept;
+  /// Implements firstOf() after an interceptor has replaced the records.
+  [[nodiscard]] std::optional<detail::RecordPlace> firstIntercepted(const detail::PartitionRun& run, Finished finished,
+                                                                    std::int64_t lowest) const noexcept;
+
+  const bool followsLoop_;
+  detail::SharedResult last_;
+  detail::SharedResult held_;   ///< an earlier result, which the application still had at the next poll
+  detail::SharedResult spare_;  ///< an empty one for prepare(), which saves each poll its allocations
 };
 
 }  // namespace klamm::consumer

@@ -326,8 +326,8 @@ bool AcquiredPartition::acknowledge(std::int64_t offset, AcknowledgeType type) n
   return true;
 }
 
-void AcquiredPartition::acceptDelivered() noexcept {
-  for (std::size_t at = 0; count(State::Delivered) > 0; ++at) {
+void AcquiredPartition::acceptDelivered(std::int64_t end) noexcept {
+  for (std::size_t at = 0; count(State::Delivered) > 0 && entries_[at].offset < end; ++at) {
     if (entries_[at].state == State::Delivered) setOutcome(at, AcknowledgeType::Accept);
   }
 }

@@ -23,7 +23,7 @@ namespace klamm::consumer {
 ///     Unread, Returning -> Delivered  poll() returns it
 ///     Unread, Returning -> Decided    it cannot be deserialized
 ///     Delivered         -> Decided    the application acknowledges it
-///     Delivered         -> Returning  the result of an asyncPoll() was dropped
+///     Delivered         -> Returning  the application's loop has not reached it
 ///     Decided           -> Done       its outcome is sent
 ///     Decided           -> Renewing   its renewal is sent
 ///     Renewing          -> Returning  the broker has renewed the lock
@@ -73,7 +73,8 @@ class AcquiredPartition {
 
   /// Returns false if the record is neither Delivered nor Decided.
   [[nodiscard]] bool acknowledge(std::int64_t offset, AcknowledgeType type) noexcept;
-  void acceptDelivered() noexcept;
+  /// Accepts the Delivered records before an offset.
+  void acceptDelivered(std::int64_t end) noexcept;
   void returnDelivered() noexcept;
   /// Appends the outcomes that have not been taken yet, if there are any.
   void takeAcknowledgements(std::vector<Acknowledgements>& out);

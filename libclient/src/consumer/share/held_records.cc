@@ -2,8 +2,8 @@
 // ShareFetchCollector. It runs on the application's thread.
 //
 // - partitions_ has one element for each partition of each response, so a partition may occur twice.
-// - A poll returns either Unread records, or Returning ones: those whose lock was renewed, or whose asyncPoll() was
-//   dropped. Returning ones go first, and all at once, because they were one poll's result before.
+// - A poll returns either Unread records, or Returning ones: those whose lock was renewed, or that the last loop did
+//   not reach. Returning ones go first, and all at once, because they were one poll's result before.
 // - Records are first offered, which runs the deserializers and may fail. They count as delivered only afterwards.
 // - A poll cannot return both records and an error. So the records come first, and the next poll finds the error.
 
@@ -94,8 +94,10 @@ bool HeldRecords::acknowledge(std::string_view topic, std::int32_t partition, st
   return false;
 }
 
-void HeldRecords::acceptDelivered() noexcept {
-  for (AcquiredPartition& partition : partitions_) partition.acceptDelivered();
+void HeldRecords::acceptDelivered(const detail::PartitionRun& run, std::int64_t end) noexcept {
+  for (AcquiredPartition& partition : partitions_) {
+    if (&partition.acquisition().name == run.partition.get()) partition.acceptDelivered(end);
+  }
 }
 
 void HeldRecords::returnDelivered() noexcept {

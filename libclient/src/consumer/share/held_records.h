@@ -33,7 +33,7 @@ class HeldRecords {
   // See AcquiredPartition.
   [[nodiscard]] bool acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                                  AcknowledgeType type) noexcept;
-  void acceptDelivered() noexcept;
+  void acceptDelivered(const detail::PartitionRun& run, std::int64_t end) noexcept;
   void returnDelivered() noexcept;
   void takeAcknowledgements(std::vector<Acknowledgements>& out);
   void onResult(const Acknowledgements& result) noexcept;

@@ -6,8 +6,8 @@
 // - Only a poll that holds no records asks for more (wantsRecords). Each acquired record has a running lock and has
 //   used up a delivery, so reading ahead would harm it.
 // - Only a poll joins the group (needsJoin).
-// - In implicit mode, the next poll or commit accepts the delivered records, but never one that the application has not
-//   seen. Asio may destroy the result of an asyncPoll() unread, which unfinished_ detects.
+// - In implicit mode, the next poll or commit accepts the delivered records that unfinished_ counts as finished. The
+//   next poll returns the others. Releasing them would use up a delivery.
 // - An event loop waits on a descriptor (ready_) instead of inside poll(). dueAt() decides for both, or the application
 //   would spin or hang.
 // - closeBy_ is set once closing has begun. After closeAsync(), poll() completes the close.
@@ -104,7 +104,8 @@ NetworkShareConsumer::NetworkShareConsumer(ShareSettings settings, std::unique_p
       client_(std::move(client)),
       clock_(client_->loop().clock()),
       shared_(clock_, settings_.client.metricsWindow),
-      driver_(settings_, shared_, *client_) {
+      driver_(settings_, shared_, *client_),
+      unfinished_(/*followsLoop=*/!settings_.isExplicit) {
   client_->onFailure([this](const Error& error) { shared_.fail(error); });
 }
 
@@ -225,7 +226,7 @@ Error NetworkShareConsumer::readyDescriptor(int& out) {
 
 // ---- polling --------------------------------------------------------------------------------------------------------
 
-Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
+Error NetworkShareConsumer::poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) {
   const Guard guard(*this);
   // After closeAsync(), poll() must still work, because it completes the close.
   const bool isClosing = guard.entered() && closeBy_ && !isClosed_;
@@ -233,7 +234,7 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, co
   if (Error error = checkTimeout(timeout)) return error;
   KLAMM_CHECK(!options.onlyTakes && options.maxRecords == SIZE_MAX);
 
-  TimePoint now = clock_.now();
+  const TimePoint now = clock_.now();
   const TimePoint deadline = after(now, timeout);
   // An asyncPoll() does not block here, so the descriptor must become readable at its timeout. A timeout that has
   // passed is forgotten, or the descriptor would stay readable.
@@ -245,6 +246,15 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, co
   }
 
   if (Error error = beginPoll(now)) return error;
+  detail::SharedResult result = unfinished_.prepare();
+  if (Error error = awaitRecords(now, deadline, result->fetched, options)) return error;
+  unfinished_.track(result, options.isAsync);
+  out = std::move(result);
+  return {};
+}
+
+Error NetworkShareConsumer::awaitRecords(TimePoint now, TimePoint deadline, detail::FetchedRecords& out,
+                                         const detail::PollOptions& options) {
   const std::stop_callback onStop(options.stop, [this] { shared_.wake.signal(); });
   while (!options.stop.stop_requested()) {
     if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
@@ -272,7 +282,11 @@ Error NetworkShareConsumer::beginPoll(TimePoint now) {
 
   if (Error error = takeError()) return error;
   takeResults();
-  finishLastPoll();
+  const Finished finished = unfinished_.atNextPoll();
+  accept(finished);
+  // In explicit mode, a record that the application has seen needs its acknowledgement.
+  if (!settings_.isExplicit || finished == Finished::None) held_.returnDelivered();
+  unfinished_.forget();
   if (const std::size_t count = held_.count(RecordState::Delivered); count > 0) {
     return {ErrorCode::IllegalState, fmt::format("all records must be acknowledged in explicit acknowledgement mode; "
                                                  "the last poll has {} without an acknowledgement",
@@ -316,15 +330,7 @@ Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::Poll
     return wasWoken ? Error(ErrorCode::Wakeup) : Error();
   }
 
-  // If this throws, the application never sees the records, so they must not be accepted.
-  try {
-    if (options.isAsync) unfinished_.track(out);
-  } catch (...) {
-    held_.returnDelivered();
-    throw;
-  }
-
-  // Records that return after a renewal or a dropped poll have been counted already.
+  // Records that return after a renewal or an unfinished loop have been counted already.
   if (!isNew) return error;
   const MutexLock lock(shared_.mutex);
   shared_.metrics.records += out.count;
@@ -365,16 +371,17 @@ Error NetworkShareConsumer::acknowledge(std::string_view topic, std::int32_t par
                       topic, partition, offset)};
 }
 
-void NetworkShareConsumer::finishLastPoll() noexcept {
-  // The result of the last asyncPoll() was destroyed unread. Accepting its records would lose them.
-  if (!unfinished_.takeDropped().empty()) held_.returnDelivered();
-  unfinished_.forget();
-  if (!settings_.isExplicit) held_.acceptDelivered();
+void NetworkShareConsumer::accept(Finished finished) noexcept {
+  if (settings_.isExplicit) return;
+  for (const detail::PartitionRun& run : unfinished_.runs()) {
+    const auto first = unfinished_.firstOf(run, finished);
+    held_.acceptDelivered(run, first ? first->offset : INT64_MAX);
+  }
 }
 
 void NetworkShareConsumer::prepareCommit() {
   takeResults();
-  if (!unfinished_.isUnread()) finishLastPoll();  // otherwise Asio may still hold the result, and drop it
+  accept(unfinished_.atAcknowledgement());
 }
 
 void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit) {
@@ -602,6 +609,7 @@ void NetworkShareConsumer::runClose(TimePoint until) {
   shared_.callbacks.failAll(ErrorCode::Closed);
   thrown.run([this] { takeResults(); });
   held_ = {};
+  unfinished_.forget();
   for (const DoneCallback& callback : std::exchange(closeCallbacks_, {})) thrown.run([&] { callback({}); });
   thrown.rethrow();
 }

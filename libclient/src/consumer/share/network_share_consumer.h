@@ -32,7 +32,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   Error subscribe(std::vector<std::string> topics) override;
   Error unsubscribe() override { return subscribe({}); }
   Error subscription(std::vector<std::string>& out) override;
-  Error poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) override;
+  Error poll(Millis timeout, detail::SharedResult& out, const detail::PollOptions& options) override;
   Error acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset, AcknowledgeType type) override;
   Error commitSync(Timeout timeout, AcknowledgementResults& out) override;
   Error commitAsync() override;
@@ -58,14 +58,16 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   void postRun();
 
   [[nodiscard]] Error beginPoll(TimePoint now);
+  [[nodiscard]] Error awaitRecords(TimePoint now, TimePoint deadline, detail::FetchedRecords& out,
+                                   const detail::PollOptions& options);
   [[nodiscard]] Error pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options);
   [[nodiscard]] Error take(detail::FetchedRecords& out, const detail::PollOptions& options);
   [[nodiscard]] Error takeError();
   /// Applies the results of acknowledgements, and passes them to the callback.
   void takeResults();
   void invokeCallback(const Acknowledgements& result);
-  /// Accepts the last poll's records in implicit mode, unless the application never saw them.
-  void finishLastPoll() noexcept;
+  /// Accepts the `finished` records of the last poll in implicit mode.
+  void accept(Finished finished) noexcept;
   void prepareCommit();
   /// Hands the acknowledgements to the driver. With `isPoll`, also joins the group and asks for records if necessary.
   void submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit = nullptr);

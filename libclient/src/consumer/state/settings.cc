@@ -159,6 +159,7 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
 
   // Commits need a group. As in Java, the default of true gives way, and only an explicit true is an error.
   settings.autoCommit = config.get(key::enableAutoCommit, kConsumer);
+  settings.followsLoop = settings.autoCommit;
   if (settings.autoCommit && !settings.hasGroup) {
     if (config.has(key::enableAutoCommit.name))
       problems.add("enable.auto.commit cannot be set to true when default group id (null) is used.");

@@ -27,7 +27,8 @@ struct ConsumerSettings {
   Assignors assignors = {};  ///< empty with group.protocol=consumer
   ResetPolicy reset = {};
   bool hasGroup = false;
-  bool autoCommit = true;                                 ///< enable.auto.commit, if there is a group
+  bool autoCommit = true;   ///< enable.auto.commit, if there is a group
+  bool followsLoop = true;  ///< enable.auto.commit, even without a group; see UnfinishedRecords
   Duration autoCommitInterval = std::chrono::seconds(5);  ///< auto.commit.interval.ms
   std::size_t maxPollRecords = 500;                       ///< max.poll.records
   Duration apiTimeout = std::chrono::minutes(1);          ///< default.api.timeout.ms

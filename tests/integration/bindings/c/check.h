@@ -75,6 +75,7 @@ void test_close_during_sends(void);
 void test_cleanup_in_a_forked_child(void);
 void test_free_in_a_callback(void);
 void test_fields_of_records(void);
+void test_unread_records(void);
 void test_group_of_two(void);
 void test_own_assignor(void);
 void test_nul_in_a_member_id(void);

@@ -114,6 +114,56 @@ void test_fields_of_records(void) {
   klamm_partitions_free(list);
 }
 
+/* Reads `capacity` rows with one call, and returns the offset of the first. */
+static int64_t read_rows(klamm_records_t* records, size_t capacity) {
+  klamm_consumer_record_t rows[4] = {{.struct_size = sizeof *rows}};
+  size_t count = 0;
+  OK(klamm_records_read(records, rows, capacity, &count, &error));
+  CHECK(count == capacity);
+  return rows[0].offset;
+}
+
+static void* read_one_row(void* records) {
+  read_rows(records, 1);
+  return NULL;
+}
+
+void test_unread_records(void) {
+  const char* name = new_name("unread");
+  create_topic(name, 1);
+  produce_numbers(name, 20, 1);
+  klamm_partitions_t* list = single_partition(name, 0, -1);
+  klamm_consumer_t* consumer = new_consumer(name);
+  OK(klamm_consumer_assign(consumer, list, &error));
+
+  /* The next poll finishes the rows in hand, and returns the others. */
+  klamm_records_t* first = poll_some(consumer);
+  CHECK(read_rows(first, 3) == 0);
+  klamm_records_t* second = poll_some(consumer);
+  CHECK(read_rows(second, 2) == 3 && read_rows(second, 4) == 5);
+  klamm_records_free(first);
+  klamm_records_free(second);
+  klamm_consumer_free(consumer);
+
+  /* Closing has not committed the rows in hand. */
+  consumer = new_consumer(name);
+  OK(klamm_consumer_assign(consumer, list, &error));
+  klamm_records_t* records = poll_some(consumer);
+  CHECK(read_rows(records, 1) == 5);
+
+  /* Another thread keeps the records that it has begun to read. */
+  pthread_t reader;
+  CHECK(pthread_create(&reader, NULL, read_one_row, records) == 0 && pthread_join(reader, NULL) == 0);
+  int64_t position = 0;
+  OK(klamm_consumer_position(consumer, name, 0, 0, &position, &error));
+  CHECK(position == 5 + (int64_t)klamm_records_count(records));
+  klamm_records_free(records);
+  OK(klamm_consumer_position(consumer, name, 0, 0, &position, &error));
+  CHECK(position == 7);
+  klamm_consumer_free(consumer);
+  klamm_partitions_free(list);
+}
+
 typedef struct {
   int assigned;
   int revoked;

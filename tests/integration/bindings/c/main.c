@@ -31,6 +31,7 @@ int main(int argc, char** argv) {
       {"cleanup in a forked child", test_cleanup_in_a_forked_child},
       {"free in a callback", test_free_in_a_callback},
       {"fields of records", test_fields_of_records},
+      {"unread records", test_unread_records},
       {"a group of two members", test_group_of_two},
       {"an assignor in C", test_own_assignor},
       {"a member whose id contains a NUL", test_nul_in_a_member_id},

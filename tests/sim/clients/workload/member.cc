@@ -64,6 +64,7 @@ void Member::pollLoop(Consumer& consumer, Wakeups& wakeups) {
     try {
       if (std::exchange(wasWoken_, false)) commit(consumer);  // like an application that is shutting down
       pollOnce(consumer);
+      if (std::exchange(isStopping_, false)) return;
       if (random_->below(4) == 0) {
         if (!isFaultFree() && random_->below(4) == 0)
           wakeups.in(Millis(random_->below(20)));  // in the middle of a commitSync()
@@ -112,9 +113,20 @@ void Member::pollOnce(Consumer& consumer) {
   mustLose_ = !owned_.empty() && wasSilent();
   notePause();
   context_.within(timeout, app_.name, "poll()", [&] {
-    for (const auto& record : consumer.poll(timeout)) take(record);
+    for (const auto& record : consumer.poll(timeout)) {
+      // Only a close may follow a break before the work, because the next poll would finish the record in hand.
+      isStopping_ = leavesLoop(/*oneIn=*/300);
+      if (isStopping_) break;
+      take(record);
+      if (leavesLoop(/*oneIn=*/30)) break;
+    }
   });
   lastPolled_ = context_.world.now();
+}
+
+/// With manual commits, a loop that ends early would skip the rest of its poll.
+bool Member::leavesLoop(std::uint64_t oneIn) {
+  return app_.has("enable.auto.commit", "true") && context_.activeWriters > 0 && random_->below(oneIn) == 0;
 }
 
 void Member::take(const ConsumerRecord<std::string, std::string>& record) {

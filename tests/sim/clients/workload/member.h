@@ -38,6 +38,7 @@ class Member final : public RebalanceListener {
   /// Polls until the work is done, or until the application restarts.
   void pollLoop(Consumer& consumer, Wakeups& wakeups);
   void pollOnce(Consumer& consumer);
+  [[nodiscard]] bool leavesLoop(std::uint64_t oneIn);
   void suspend();
   void notePause();
   void take(const ConsumerRecord<std::string, std::string>& record);
@@ -70,6 +71,7 @@ class Member final : public RebalanceListener {
   TimePoint lastPolled_ = {};
   Duration longestPause_ = {};  ///< longest gap between polls since the last assignment
   bool wasWoken_ = false;
+  bool isStopping_ = false;  ///< it has left its loop before the work on a record
   bool isClosing_ = false;
   bool mustLose_ = false;  ///< it stopped polling for too long and must be notified of lost partitions
 };
