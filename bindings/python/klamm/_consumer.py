@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Generic
 
@@ -14,7 +15,7 @@ from ._clock import monotonic
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import ConsumerRecord
-from ._reader import CommitCallback, Reader, TransactionLink, first_offsets
+from ._reader import CommitCallback, Positions, Reader, TransactionLink, first_offsets
 from ._serialization import AnyDeserializer, Decoder
 from ._types import (
     Config,
@@ -28,6 +29,8 @@ from ._types import (
     TopicPartition,
     V,
 )
+
+_LISTENER_IS_RUNNING = "offsets were not committed, because a rebalance listener is still running"
 
 
 class ConsumerGroupMetadata:
@@ -119,11 +122,12 @@ class ConsumerBackend(Backend):
         self._forget_rewind()
 
     async def unsubscribe(self) -> None:
-        """Gives up all partitions and leaves the group, like Java's unsubscribe(). Finishes and commits nothing.
+        """Gives up all partitions and leaves the group, like Java's unsubscribe(). Commits nothing.
 
         Raises ClosedError after close(), and the exception of a listener.
         """
         listeners = self._listeners
+        self.reader.finish_looped(is_unwinding=sys.exception() is not None)
         if not self.blocks:  # the library cannot wait for a coroutine here
             if not listeners.is_caller():
                 await self.driver.until(listeners.is_idle_or_closed)
@@ -142,6 +146,7 @@ class ConsumerBackend(Backend):
         """
         checked = _arguments.partitions("partitions", partitions)
         if not checked:  # the library then unsubscribes
+            self.reader.finish_looped(is_unwinding=sys.exception() is not None)
             self.reader.rewind()
         self._change_assignment(c.consumer_assign, partition_list(checked))
         if checked:
@@ -194,6 +199,7 @@ class ConsumerBackend(Backend):
         """
         offsets = {_arguments.partition("partition", partition): _arguments.offset("offset", offset)}
         self._change(c.consumer_seek_all, partition_list(offsets))
+        self.reader.note_seek(offsets)
 
     def seek_to_beginning(self, partitions: Iterable[Partition] | None = None) -> None:
         """Seeks to the start of these partitions, or of all assigned ones, like Java's seekToBeginning().
@@ -212,6 +218,7 @@ class ConsumerBackend(Backend):
     def _reset(self, function: Callable[..., None], partitions: Iterable[Partition] | None) -> None:
         checked = self.assignment() if partitions is None else _arguments.partitions("partitions", partitions)
         self._change(function, partition_list(checked))
+        self.reader.note_seek(set(checked))
 
     def positions(self) -> dict[TopicPartition, OffsetAndMetadata]:
         """Returns the offsets that commit() would store, like Java's position() for all partitions.
@@ -231,7 +238,7 @@ class ConsumerBackend(Backend):
         topic, index = checked
         deadline = self._deadline(timeout)
         self._note_position_read()
-        while not (unread := first_offsets(self.cursor.taken).get(checked)):
+        while not (unread := (first_offsets(self.cursor.taken) | self.reader.unreached()).get(checked)):
             try:
                 return _library.number(c.consumer_position, self.handle, topic.encode(), index, 0)
             except errors.KafkaTimeoutError:
@@ -246,8 +253,10 @@ class ConsumerBackend(Backend):
         Returns None if either is unknown, or if the position is past that end. The end is then looked up for a later
         call. Raises IllegalStateError if the partition is not assigned.
         """
-        topic, index = _arguments.partition("partition", partition)
-        lag = _library.number(c.consumer_current_lag, self.handle, topic.encode(), index)
+        checked = _arguments.partition("partition", partition)
+        lag = _library.number(c.consumer_current_lag, self.handle, checked.topic.encode(), checked.partition)
+        if lag >= 0 and (unreached := self.reader.unreached().get(checked)):
+            lag += self.reader.positions()[checked].offset - unreached.offset
         return lag if lag >= 0 else None
 
     # ---- requests
@@ -269,10 +278,8 @@ class ConsumerBackend(Backend):
         self.reader.raise_wakeup()
         return await driver.result(request)
 
-    def _to_commit(self, offsets: Offsets | None, timeout: float | None = None) -> Handle | None:
+    def _to_commit(self, checked: Positions | None) -> Handle | None:
         """A listener finishes nothing: it runs only after a poll has finished the records, or after a rewind."""
-        checked = None if offsets is None else _arguments.offsets("offsets", offsets)
-        seconds("timeout", timeout)
         if not self._listeners.is_caller():
             self.reader.raise_for_cancelled_poll()
         self.reader.finish(checked)
@@ -282,26 +289,50 @@ class ConsumerBackend(Backend):
             checked = self.reader.positions()
         return None if checked is None else partition_list(checked)
 
-    async def commit(self, offsets: Offsets | None = None, timeout: float | None = None) -> None:
+    async def commit(
+        self, offsets: Offsets | ConsumerRecord[Any, Any] | None = None, timeout: float | None = None
+    ) -> None:
         """Commits offsets and waits for the broker, like Java's commitSync().
 
-        offsets: the next offset to read in each partition. The default finishes and covers all records that you have
-            received. In a listener, it covers only those that are finished already.
+        offsets: the next offset to read in each partition, or a record, which covers itself and the earlier ones of its
+            partition. The default finishes and covers all records that you have received. In a listener, it covers only
+            those that are finished already.
         timeout: in seconds. The default is default.api.timeout.ms.
 
         Raises CommitFailedError if the group has rebalanced without this member, and RebalanceInProgressError while it
         rebalances. After KafkaTimeoutError or WakeupError, the commit may still succeed.
         """
-        await self._request(c.consumer_commit_with_retries, self._to_commit(offsets, timeout), timeout)
+        checked, deadline = _offsets_of(offsets), self._deadline(timeout)
+        if self.reader.has_orphaned_listener():
+            await self._wait_for_listener(deadline)
+            timeout = max(deadline - monotonic(), 0)
+        await self._request(c.consumer_commit_with_retries, self._to_commit(checked), timeout)
 
-    def commit_async(self, offsets: Offsets | None = None, on_commit: CommitCallback | None = None) -> None:
+    async def _wait_for_listener(self, deadline: float) -> None:
+        """The listener may have taken a batch that it then fails to write. It may also be awaiting the calling task."""
+        reader = self.reader
+        await self.driver.until(lambda: not reader.has_orphaned_listener() or reader.is_woken(), deadline - monotonic())
+        reader.raise_wakeup()
+        if reader.has_orphaned_listener():
+            raise errors.KafkaTimeoutError(_LISTENER_IS_RUNNING)
+
+    def commit_async(
+        self, offsets: Offsets | ConsumerRecord[Any, Any] | None = None, on_commit: CommitCallback | None = None
+    ) -> None:
         """Works like commit(), but neither waits nor retries, like Java's commitAsync().
 
         A later poll or close() calls on_commit(offsets, error). Raises KafkaError without group.id.
         While 10,000 commits are pending, each call blocks for 1 ms.
         """
         _arguments.function("on_commit", on_commit)
-        arguments = (self.handle, self._to_commit(offsets))
+        checked = _offsets_of(offsets)
+        if self.reader.has_orphaned_listener():  # this call cannot wait for it, so it fails like others in a rebalance
+            if on_commit:
+                refused = Call()
+                refused.fail(errors.RebalanceInProgressError(_LISTENER_IS_RUNNING))
+                self.reader.commits.append((refused, on_commit))
+            return
+        arguments = (self.handle, self._to_commit(checked))
         if on_commit is None:
             c.consumer_commit_async(*arguments, None, None)
         else:
@@ -384,7 +415,9 @@ class ConsumerBackend(Backend):
     async def close(self, timeout: float | None = None, *, leave_group: bool | None = None) -> None:
         """Commits the finished records if enable.auto.commit is true, and leaves the group.
 
-        Unlike Java's close(), it finishes nothing, so it is safe in `finally`.
+        Unlike Java's close(), it leaves out the records that your loop has not moved past. An exception may come from
+        work on records that a loop has only gathered. So during one, a list from poll() counts as unfinished, unless
+        the exception has interrupted its loop.
 
         timeout: in seconds, by default 30. A commit that fails or takes longer is only logged.
         leave_group: by default, a static member remains in its group, and any other leaves.
@@ -398,17 +431,22 @@ class ConsumerBackend(Backend):
         if not self.is_closed and not self.is_inherited() and self.handle:
             if self._listeners.is_caller():
                 raise errors.IllegalStateError("a listener cannot close its consumer; raise an exception instead")
+            self.reader.finish_looped(is_unwinding=sys.exception() is not None)
             self.is_closing = True
             self.cursor.is_interrupted = True  # ends the iterators
         await super().close(timeout)
 
     async def leave(self, error: BaseException | None) -> None:
-        if error is None:
+        if error is not None:
+            self.reader.finish_looped(is_unwinding=True)
+        elif not self.reader.follows_loop:  # with manual commits, a listener's commit() then covers the last records
             self.reader.finish()
         await super().leave(error)
 
     def abandon(self, timeout: float = EXIT_TIMEOUT, at_exit: bool = False) -> None:
         if not self.reader.is_polled_elsewhere():  # by a daemon thread
+            # Python sets last_value if an exception has ended the program.
+            self.reader.finish_looped(is_unwinding=sys.exception() is not None or hasattr(sys, "last_value"))
             self.cursor.is_interrupted = True
             super().abandon(timeout, at_exit)
 
@@ -443,6 +481,13 @@ class ConsumerBackend(Backend):
         self._drop_records()
         self._listeners.cancel()
         c.consumer_close_with(handle, 0, self._membership)
+
+
+def _offsets_of(offsets: Offsets | ConsumerRecord[Any, Any] | None) -> Positions | None:
+    if isinstance(offsets, ConsumerRecord):
+        after = OffsetAndMetadata(offsets.offset + 1, "", offsets.leader_epoch)
+        return {TopicPartition(offsets.topic, offsets.partition): after}
+    return None if offsets is None else _arguments.offsets("offsets", offsets)
 
 
 def _list_of(partitions: Iterable[Partition]) -> Handle:
@@ -506,9 +551,8 @@ class ConsumerBase(Subscriber[ConsumerBackend, K, V]):
 class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
     """Reads records, like Java's KafkaConsumer. One thread at a time may use it, except for wakeup() and metrics().
 
-    A record, or a list from poll(), is finished when you ask for the next one, call commit() without offsets outside a
-    listener, or leave the `with` block without an exception. Commits without offsets cover only finished records.
-    A commit with offsets, also in a transaction, finishes the records before them.
+    Automatic commits cover only finished records. A record is finished when your loop asks for the next one, or when
+    you commit it. So `break` leaves the record in hand unfinished, unless you call commit(record) first.
 
     config: has the keys of Java's consumer.
     topics: subscribes to these.
@@ -532,7 +576,10 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
         return self._backend.reader.iterate(lambda: run(self._backend.reader.take_one(limit)))
 
     def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
-        """Finishes the previous records, and returns up to max.poll.records more, like Java's poll().
+        """Returns up to max.poll.records records, like Java's poll().
+
+        It finishes the records that the last loop has reached, and returns the others again. It finishes the whole
+        last list if no loop has begun on it, if one is still running, or with enable.auto.commit=false.
 
         Returns an empty list after `timeout` seconds; None has no limit. Also runs rebalances and the automatic commit.
 
@@ -542,7 +589,7 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
         None of them skips a record.
         """
         reader = self._backend.reader
-        return reader.hand_out(run(reader.take(seconds("timeout", timeout))))
+        return reader.hand_out_list(run(reader.take(seconds("timeout", timeout))))
 
     wakeup = plain(ConsumerBackend.wakeup)
     unsubscribe = blocking(ConsumerBackend.unsubscribe)

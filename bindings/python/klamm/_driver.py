@@ -123,11 +123,15 @@ class Call:
     def is_done(self) -> bool:
         return bool(self._outcome)
 
+    def fail(self, error: errors.KafkaError) -> None:
+        """Ends a call that the library has not got."""
+        self._outcome.append(([], error))
+
     def outcome(self) -> tuple[_library.Rows, errors.KafkaError | None]:
         if isinstance(self._outcome[0], BaseException):
             raise self._outcome[0]
         rows, failure = self._outcome[0]
-        return rows, failure and errors._exception(*failure)
+        return rows, errors._exception(*failure) if isinstance(failure, tuple) else failure
 
 
 class Driver:

@@ -2,6 +2,7 @@
 
 import asyncio
 import collections
+import contextvars
 import inspect
 from collections.abc import Callable
 from typing import Any
@@ -10,6 +11,8 @@ from . import _library, _native, errors
 from . import _c as c
 from ._client import Backend
 from ._types import Listener, TopicPartition
+
+_running: contextvars.ContextVar[object] = contextvars.ContextVar("the task of a rebalance listener")
 
 
 class Listeners:
@@ -40,6 +43,10 @@ class Listeners:
 
     def is_caller(self) -> bool:
         return self._is_calling or (not self.is_idle() and self.task is asyncio.current_task())
+
+    def is_inside(self) -> bool:
+        """Like is_caller(), but also true in a task that the running listener has started, as by asyncio.gather()."""
+        return self.is_caller() or (self.task is not None and _running.get(None) is self.task)
 
     def cancel(self) -> None:
         """Stops the coroutines, because the consumer's time to close is up."""
@@ -98,6 +105,7 @@ class Listeners:
         self.task.add_done_callback(self._on_finished)
 
     async def _run(self, start: Callable[[], Any]) -> None:
+        _running.set(self.task)
         try:
             if inspect.isawaitable(result := start()):
                 await result

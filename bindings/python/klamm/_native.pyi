@@ -197,6 +197,19 @@ class Cursor:
     ) -> Iterator[ConsumerRecord[K, V]]:
         """Each step takes a record, and calls `decode`. Without a result, it calls `wait`, and then stops."""
 
+class Marks:
+    is_indexed: bool
+    @property
+    def reached(self) -> int:
+        """The number of items that the furthest iterator has returned."""
+    @property
+    def passed(self) -> int:
+        """The number of items after which it was asked for more."""
+    @property
+    def iterators(self) -> int:
+        """The number of iterators that exist and have not ended."""
+    def iterate(self, records: list[ConsumerRecord[K, V]], /) -> Iterator[ConsumerRecord[K, V]]: ...
+
 class Sender(Generic[_Error, KeyIn, ValueIn]):
     _mailbox: Mailbox | None  # with None, or if the record has to wait, send() calls _send()
     def send(

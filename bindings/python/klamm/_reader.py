@@ -3,8 +3,8 @@
     a partition   | finished | unfinished, or else taken | in the library
                                                          ^ the library's position
 
-The records that were handed out last are `unfinished`. Asking for more finishes them, so the library may commit its
-positions during any poll. Records are `taken` only inside a poll, while they are deserialized, or if Ctrl-C has
+The records that were handed out last are `unfinished`. Asking for more finishes those that the application's loop has
+reached, and puts back the others, so the library may commit its positions during any poll. Records are `taken` only inside a poll, while they are deserialized, or if Ctrl-C has
 interrupted that. A record that is `put back` returns to the library's buffer, and the position moves back to it. It is
 `blocked` if that happened because its deserializer has raised an error or waits for a schema.
 
@@ -24,7 +24,7 @@ import contextlib
 import dataclasses
 import sys
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import Any, TypeAlias
 
 from . import _c as c
@@ -34,6 +34,7 @@ from ._clock import monotonic
 from ._driver import Call
 from ._listeners import Listeners
 from ._native import ConsumerRecord
+from ._polled import LastPoll, split
 from ._serialization import Decoder, WouldBlock
 from ._types import OffsetAndMetadata, TopicPartition
 
@@ -85,7 +86,9 @@ class Reader:
         self.commits: list[tuple[Call, CommitCallback]] = []
         self.link = TransactionLink()
         self.descriptor = _library.number(c.consumer_ready_descriptor, handle)
+        self.follows_loop = backend.config.get("enable.auto.commit", "").strip().lower() not in ("false", "f", "0")
         self._backend, self._decoder = backend, decoder
+        self._last: LastPoll | None = None  # has the unfinished records, if poll() has returned them as a list
         self._thread: int | None = None  # that of the running poll
         self._blocked: tuple[ConsumerRecord, Exception] | None = None  # was put back, with what the decoder has raised
 
@@ -111,6 +114,25 @@ class Reader:
             record for record in left if record.offset >= ends.get((record.topic, record.partition), 0)
         )
 
+    def finish_looped(self, is_unwinding: bool) -> None:
+        """Finishes the records of a list that the loop has moved past, because the consumer gives up its partitions."""
+        if self._last:
+            left, _ = split(self.cursor.unfinished, self._last.left_at_close(is_unwinding))
+            self.cursor.unfinished, self._last = left, None
+
+    def unreached(self) -> Positions:
+        """Returns the offsets at which the next poll continues, if the last loop has ended early."""
+        if not self._last:
+            return {}
+        left, _ = split(self.cursor.unfinished, self._last.left_at_next_poll())
+        return self._earlier(first_offsets(left)) if left else {}
+
+    def note_seek(self, partitions: Collection[tuple[str, int]]) -> None:
+        """The application's own position wins over the end of its loop."""
+        if self.follows_loop:
+            left = self.cursor.unfinished
+            self.cursor.unfinished = tuple(one for one in left if (one.topic, one.partition) not in partitions)
+
     def finish_transacted(self) -> None:
         """Finishes the records that a transaction has committed."""
         committed, self.link.committed = self.link.committed, {}
@@ -131,10 +153,7 @@ class Reader:
         # Going back over records that a transaction has committed would process them twice.
         self.finish_transacted()
         if first := first_offsets(self.cursor.unfinished):
-            now = self.positions()
-            # Only move back, because the application may have sought to an earlier offset. Skip a partition without a
-            # position, which may have been revoked.
-            earlier = {key: at for key, at in first.items() if at.offset < now.get(key, at).offset}
+            earlier = self._earlier(first)
             self.link.is_rewound |= bool(earlier)
             self._seek(earlier)
             self.finish()
@@ -147,6 +166,16 @@ class Reader:
         # A rebalance may have taken a partition away, and the library refuses to seek in that one.
         self._seek({key: at for key, at in first_offsets(self.cursor.unfinished).items() if key in assigned})
         self.finish()
+
+    def _earlier(self, offsets: Positions) -> Positions:
+        """Leaves out the partitions that have moved further back, or have no position, as after a revocation."""
+        now = self.positions()
+        return {key: at for key, at in offsets.items() if at.offset < now.get(key, at).offset}
+
+    def _put_back_unreached(self) -> None:
+        if unreached := self.unreached():
+            c.consumer_put_back(self._backend.handle, _library.partition_list(unreached))
+        self.cursor.unfinished, self._last = (), None
 
     def _assigned(self) -> set[TopicPartition]:
         return set(_library.partitions_in(_library.rows(c.consumer_assignment, self._backend.handle)))
@@ -198,7 +227,7 @@ class Reader:
         return self.cursor.iterate(self._decode if self._decoder else None, wait)
 
     async def poll(self, timeout: float) -> Records:
-        return self.hand_out(await self.take(timeout))
+        return self.hand_out_list(await self.take(timeout))
 
     async def poll_with_offsets(self, timeout: float) -> tuple[Records, Positions]:
         """Also returns the offsets to commit, and ends early if it has only passed markers or aborted records."""
@@ -214,6 +243,14 @@ class Reader:
         cursor.unfinished, cursor.taken = cursor.taken, ()
         # A signal handler may have put them back, by a seek or close(). Returning them too would deliver them twice.
         return records if cursor.unfinished else []
+
+    def hand_out_list(self, records: Records) -> Records:
+        """Works like hand_out(), but returns a list that follows the application's loop."""
+        if records and self.follows_loop:
+            self.cursor.is_ready = False  # an iterator's fast path would skip the records that the loop leaves
+            self._last = LastPoll(self.cursor.taken, records)
+            records = self._last.records
+        return self.hand_out(records)
 
     async def take_one(self, timeout: float) -> Records:
         """For an iterator, which ends when the consumer is closed, but not while a record waits for its schema."""
@@ -237,15 +274,18 @@ class Reader:
             raise errors.ConcurrentModificationError("the consumer is already being polled")
 
         try:
-            self._thread, cursor.is_ready, cursor.unfinished = threading.get_ident(), False, ()
-            self.link.committed = {}
+            self._thread, cursor.is_ready = threading.get_ident(), False
+            self.finish_transacted()
             # Ctrl-C has interrupted the last poll before it handed these out. Taking more would skip them.
             if cursor.taken:
                 self.put_back()
+            self._put_back_unreached()
             deadline = monotonic() + timeout
             # `blocks` is false only in klamm.aio, whose event loop must watch the library's descriptors.
             if not self._backend.blocks:
                 self._backend.driver.attach()
+                if not self.listeners.is_idle():
+                    self._backend.driver.wake()  # a commit waits for the listener only while no poll does
                 await asyncio.sleep(0)  # with a backlog, a poll never waits, and would starve the other tasks
 
             while True:
@@ -293,6 +333,13 @@ class Reader:
             raise cancellation
         finally:
             del cancellation  # its traceback refers to this frame
+
+    def has_orphaned_listener(self) -> bool:
+        """Returns true if the listener of a cancelled poll is still running, and the caller is not part of it."""
+        listeners = self.listeners
+        return not (
+            self._thread is not None or listeners.is_idle() or listeners.is_inside() or self._backend.is_closing
+        )
 
     def raise_for_cancelled_poll(self) -> None:
         """Raises a listener's exception if no poll is left to do so. That listener may have failed to write a batch."""

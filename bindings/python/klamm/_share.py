@@ -122,7 +122,7 @@ class ShareBackend(Backend):
         callbacks.function = callback
 
     async def commit(self, timeout: float | None = None) -> dict[TopicPartition, errors.KafkaError | None]:
-        """Sends the acknowledgements and waits, like Java's commitSync(). In implicit mode, accepts the last records.
+        """Sends the acknowledgements and waits, like Java's commitSync(). Implicit mode accepts the reached records.
 
         timeout: in seconds. The default is default.api.timeout.ms.
 
@@ -134,7 +134,7 @@ class ShareBackend(Backend):
         limit, driver, handle, reader = millis("timeout", timeout), self.driver, self.handle, self.reader
         if not self.blocks:
             driver.attach()  # a call from the wrong loop must have no effect
-        reader.finish(handle)
+        reader.accept_reached(handle)
         results = Handle("results")
         call = Call(keep=results)
         arguments = handle, limit, results.out, driver.queue, call.done, call.user
@@ -157,7 +157,7 @@ class ShareBackend(Backend):
 
         Raises ClosedError after close(), and the exceptions of the callback.
         """
-        self.reader.finish(self.handle)
+        self.reader.accept_reached(self.handle)
         self._send()
 
     def _send(self) -> None:
@@ -215,9 +215,9 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
     """Takes records from topics as from a work queue, like Java's KafkaShareConsumer.
 
     The broker locks each record for this member, by default for 30 seconds, and delivers it again unless it is
-    acknowledged in that time. By default, a record, or a list from poll(), is accepted when you ask for the next one or
-    commit. Closing, or leaving the `with` block, accepts nothing. With share.acknowledgement.mode=explicit, call
-    acknowledge() for each record before you ask for more.
+    acknowledged in that time. By default, asking for more or committing accepts the records that your loop has reached,
+    and the next poll returns the others. Closing, or leaving the `with` block, accepts nothing. With
+    share.acknowledgement.mode=explicit, call acknowledge() for each record before you ask for more.
 
     It has the arguments of Consumer. One thread at a time may use it, except for wakeup() and metrics().
 
@@ -253,7 +253,7 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
         UNSUPPORTED_VERSION if the cluster has no share groups.
         """
         reader = self._backend.reader
-        return reader.hand_out(run(reader.take(seconds("timeout", timeout))))
+        return reader.hand_out_list(run(reader.take(seconds("timeout", timeout))))
 
     wakeup = plain(ShareBackend.wakeup)
     commit = blocking(ShareBackend.commit)

@@ -21,6 +21,7 @@ from ._client import Backend
 from ._clock import monotonic
 from ._library import Handle
 from ._native import ConsumerRecord
+from ._polled import LastPoll, Taken, split
 from ._reader import Records
 from ._serialization import Decoder, WouldBlock
 from ._types import TopicPartition
@@ -44,6 +45,7 @@ class ShareReader:
         self._blocked: WouldBlock | None = None  # what the decoder has raised for the first waiting record
         # What the next poll or commit acknowledges, and how.
         self._due: tuple[tuple[ConsumerRecord, ...], int] | None = None
+        self._last: LastPoll | None = None  # has those records, if poll() has returned them as a list
         self._held: dict[tuple[str, int, int], bool] = {}  # in explicit mode: whether each record has an outcome
         self._turn_ends = 0.0
         self._sends_at = 0.0
@@ -70,11 +72,19 @@ class ShareReader:
             self._turn_ends = 0.0
             self._sends_at = 0.0
 
-    def finish(self, handle: Handle) -> None:
-        """Accepts the records that were handed out last in implicit mode, or releases a bad one."""
-        if self._due:
-            _native.acknowledge(handle.address, *self._due)
-            self._due = None
+    def accept_reached(self, handle: Handle) -> None:
+        """For a commit. The other records stay due, because the loop may go on."""
+        left = self._finish(handle, self._last.left_at_acknowledgement() if self._last else ())
+        self._due = (left, c.ACKNOWLEDGE_ACCEPT) if left else None
+
+    def _finish(self, handle: Handle, unreached: Taken) -> Taken:
+        """Accepts the due records, or releases a bad one. Leaves out those that are unreached, and returns them."""
+        if not self._due:
+            return ()
+        records, kind = self._due
+        left, reached = split(records, unreached)
+        _native.acknowledge(handle.address, reached, kind)
+        return left
 
     def release_waiting(self, handle: Handle) -> None:
         self._convert()
@@ -94,6 +104,13 @@ class ShareReader:
         else:
             self._due, self._next = (self._records[self._next : end], c.ACKNOWLEDGE_ACCEPT), end
         return records
+
+    def hand_out_list(self, records: Records) -> Records:
+        """Works like hand_out(), but in implicit mode returns a list that follows the application's loop."""
+        if records and not self._is_explicit:
+            self._last = LastPoll(self._records[self._next : self._next + len(records)], records)
+            records = self._last.records
+        return self.hand_out(records)
 
     def take_ready(self) -> Records:
         """Takes a waiting record for an iterator, unless it is time for take_one()."""
@@ -143,7 +160,9 @@ class ShareReader:
                 if not has_outcome:
                     raise errors.IllegalStateError(f"acknowledge {_name(*key)} before you ask for more records")
             self._held = {}
-        self.finish(handle)
+        if left := self._finish(handle, self._last.left_at_next_poll() if self._last else ()):
+            self._records, self._next, self._due = left + self._records[self._next :], 0, None
+        self._due, self._last = None, None
         return handle
 
     def _run_library(self, handle: Handle, sends_now: bool) -> None:

@@ -151,9 +151,11 @@ class Consumer(ConsumerBase[K, V], AsyncClient[ConsumerBackend]):
 
     One task at a time may poll or iterate, while others make other calls. A cancelled poll takes no records.
 
-    commit() and the normal end of the `with` block finish the last record, even if another task is still handling it.
-    So put the block in the task that reads. Listeners may be coroutines. A poll waits for them, so do not poll while
-    you hold a lock that they need. A cancelled poll waits for up to 10 seconds, and the listener then continues.
+    commit() without offsets covers the last record, even if another task is still handling it.
+
+    Listeners may be coroutines. A poll waits for them, so do not poll while you hold a lock that they need. A cancelled
+    poll waits for up to 10 seconds, and the listener then continues. Until it ends or another poll waits for it,
+    commit() waits too and raises its exception, and commit_async() reports RebalanceInProgressError to its callback.
     """
 
     def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:
@@ -212,7 +214,7 @@ class ShareConsumer(ShareBase[K, V], AsyncClient[ShareBackend]):
 
     async def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         reader = self._backend.reader
-        return reader.hand_out(await reader.take(_arguments.seconds("timeout", timeout)))
+        return reader.hand_out_list(await reader.take(_arguments.seconds("timeout", timeout)))
 
     records.__doc__, poll.__doc__ = _share.ShareConsumer.records.__doc__, _share.ShareConsumer.poll.__doc__
     commit = awaiting(ShareBackend.commit)

@@ -5,6 +5,7 @@
 #include "cursor.h"
 #include "failure.h"
 #include "mailbox.h"
+#include "marks.h"
 #include "metadata.h"
 #include "owner.h"
 #include "partitions.h"
@@ -19,6 +20,7 @@ static bool add_all(PyObject* module) {
   if (!add_cursor(module)) return false;
   if (!add_failure(module)) return false;
   if (!add_mailbox(module)) return false;
+  if (!add_marks(module)) return false;
   if (!add_metadata(module)) return false;
   if (!add_owner(module)) return false;
   if (!add_partitions(module)) return false;

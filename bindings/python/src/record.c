@@ -66,6 +66,8 @@ PyObject* new_records(klamm_records_t* records, PyObject** topic) {
     PyObject* record = has_topic ? new_record(row, *topic) : NULL;
     if (record == NULL || PyTuple_SetItem(tuple, i, record) < 0) Py_CLEAR(tuple);
   }
+  /* Reading on ends the library's view of the loop. From here on, the package knows which records are finished. */
+  if (tuple != NULL && total > 0) klamm_records_read(records, rows, 1, &count, NULL);
   return tuple;
 }
 

@@ -16,7 +16,7 @@ def take(consumer, count):
     return [record.offset for record in itertools.islice(consumer.records(30), count)]
 
 
-def test_break_commits_only_what_the_loop_has_seen(member, committed):
+def test_break_commits_only_what_the_loop_has_finished(member, committed):
     with klamm.Consumer(member, ["t"]) as consumer:
         for record in consumer:
             if record.offset == 1:
@@ -24,7 +24,7 @@ def test_break_commits_only_what_the_loop_has_seen(member, committed):
                 assert (committed(), consumer.position(T0), consumer.current_lag(T0)) == (2, 2, 8)
             if record.offset == 2:
                 break
-    assert committed() == 3
+    assert committed() == 2
 
 
 @pytest.mark.parametrize("manager", [lambda consumer: consumer, contextlib.closing])
@@ -165,7 +165,7 @@ def test_a_wakeup_before_the_listeners_seek_skips_no_record(member, committed, p
         if polls_again:
             assert take(consumer, 3) == [7, 8, 9] and calls == [[T0], [T0]]
     with contextlib.nullcontext() if polls_again else pytest.raises(KeyError):
-        assert committed() == 10
+        assert committed() == 9  # the loop has left the last record in hand
 
 
 def test_ctrl_c_before_the_listeners_seek_commits_nothing(member, committed):

@@ -88,6 +88,24 @@ async def test_only_finished_records_are_accepted(kafka, runtime, style):
         assert (seen, 10 - jobs.lag()) == ([0, 1, 2, 3, 4], accepted), name
 
 
+@on_both
+@on_runtime
+async def test_a_list_is_accepted_only_as_far_as_its_loop_has_come(jobs, runtime):
+    async with block(jobs.worker(runtime, value_deserializer=int)) as consumer:
+        for record in await done(consumer.poll(30)):
+            if record.offset == 1:
+                await done(consumer.commit())
+                assert jobs.lag() == 8
+            if record.offset == 3:
+                break
+        rest = await done(consumer.poll(30))
+        assert [(rest[at].value, rest[at].delivery_count) for at in (0, -1)] == [(4, 1), (9, 1)]
+        assert next(iter(rest)).offset == 4
+        await done(consumer.commit())
+        assert jobs.lag() == 5
+        assert (await done(step(consumer))).offset == 5
+
+
 def test_unsubscribe_releases_the_waiting_records_at_once(jobs):
     with jobs.worker() as first, jobs.worker() as second:
         assert step(first).offset == 0
