@@ -152,6 +152,23 @@ TEST_F(Checked, RefusesConflictsAndSecurityKeysThatItWouldIgnore) {
               {"security.protocol is not set, so sasl.password, ssl.ca.location would be ignored"});
 }
 
+TEST_F(Checked, RefusesTlsSettingsOnlyWithoutAProtocol) {
+  const std::pair<const char*, const char*> kSettings[] = {
+      {"ssl.truststore.location", "trust.jks"},           {"ssl.keystore.key", "text"},
+      {"ssl.endpoint.identification.algorithm", "https"}, {"bootstrap.servers", "SSL://a:1"},
+      {"bootstrap.servers", "a:1,SASL_SSL://b:1"},        {"bootstrap.controllers", "ssl://a:1"}};
+  for (const auto& [key, value] : kSettings) {
+    Config config = Config{{key, value}}.setLogger(nullptr);
+    const Status refused = CheckedConfig(config).status();
+    ASSERT_FALSE(refused) << key;
+    EXPECT_THAT(refused.error().message(),
+                ::testing::AllOf(::testing::HasSubstr(key), ::testing::HasSubstr("security.protocol")));
+    EXPECT_TRUE(CheckedConfig(config.set("security.protocol", "PLAINTEXT")).status()) << key;
+  }
+  // A template often leaves a key empty.
+  EXPECT_TRUE(CheckedConfig({{"ssl.truststore.location", ""}, {"bootstrap.servers", "PLAINTEXT://a:1"}}).status());
+}
+
 TEST_F(Checked, ReportsAllProblemsInOneError) {
   try {
     const Config config{{"linger.ms", "soon"}, {"client.id", "fine"}, {"acks", "most"}};

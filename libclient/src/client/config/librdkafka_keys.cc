@@ -143,17 +143,28 @@ class KeyTranslator {
     const std::string protocol = word("security.protocol");
     std::string unused;
     for (const auto& [key, value] : entries_) {
-      const bool isUnused = (key.starts_with("ssl.") && !protocol.ends_with("ssl")) ||
-                            (key.starts_with("sasl.") && !protocol.starts_with("sasl"));
-      if (isUnused && isLibrdkafkaKey(key)) unused.append(unused.empty() ? "" : ", ").append(key);
+      const bool isTls = key.starts_with("ssl.") && !protocol.ends_with("ssl");
+      const bool isLogin = key.starts_with("sasl.") && !protocol.starts_with("sasl");
+      // Java's files often have unused keys beside PLAINTEXT, which deserve no warning.
+      const bool counts = isLibrdkafkaKey(key) ? isTls || isLogin : isTls && protocol.empty() && has(key);
+      if (counts) unused.append(unused.empty() ? "" : ", ").append(key);
     }
     if (!unused.empty() && protocol.empty())
-      problems_.add(fmt::format("security.protocol is not set, so {} would be ignored: set it", unused));
+      problems_.add(fmt::format(
+          "security.protocol is not set, so {} would be ignored: set it to SSL, SASL_SSL, SASL_PLAINTEXT or PLAINTEXT",
+          unused));
     else if (!unused.empty())
       warnings_.push_back(fmt::format("security.protocol does not use {}", unused));
-    const std::string servers = word("bootstrap.servers") + word("metadata.broker.list");
-    if (!protocol.ends_with("ssl") && servers.find("ssl://") != std::string::npos)  // in Java, it is just a name
-      warnings_.emplace_back("a prefix in bootstrap.servers does not select TLS: set security.protocol");
+
+    // In Java, the prefix is just a listener's name.
+    for (const char* key : {"bootstrap.servers", "bootstrap.controllers", "metadata.broker.list"}) {
+      if (protocol.ends_with("ssl") || word(key).find("ssl://") == std::string::npos) continue;
+      std::string problem = fmt::format("a prefix in {} does not select TLS: set security.protocol", key);
+      if (protocol.empty())
+        problems_.add(std::move(problem));
+      else
+        warnings_.push_back(std::move(problem));
+    }
   }
 
   void translateTls() {
