@@ -50,15 +50,17 @@ struct ParallelOptions {
   RetryPolicy retry = {};
   /// After the retries in memory, a record gets one more attempt after each of these delays. It waits in the topic
   /// TOPIC.GROUP.retry-MILLISECONDS, while later records pass it. Requires Ordering::None and distinct delays.
-  /// A retry topic that run() creates keeps records for its delay plus 7 days. They have Spring Kafka's retry headers.
+  /// A retry topic that run() creates keeps records for its delay plus its source's retention.ms, or plus 7 days if
+  /// that is longer. They have Spring Kafka's retry headers.
   std::vector<Millis> retryTopics = {};
 
   /// Receives the records that have failed their last attempt, were rejected or cannot be deserialized. They keep their
   /// key, value and headers, and gain Kafka's __dlq.errors.* headers (KIP-1191). If it is empty, run() throws instead.
   ///
   /// If run() creates this topic or a retry topic, it copies the source's replication factor, and its
-  /// min.insync.replicas if DescribeConfigs is allowed. It sets max.message.bytes to 32 MiB. A topic that you create
-  /// yourself must hold one uncompressed record and 3 KB of headers.
+  /// min.insync.replicas if DescribeConfigs is allowed. It sets max.message.bytes to 32 MiB. This topic gets unlimited
+  /// retention, and run() warns if the broker refuses that. A topic that you create yourself must hold one uncompressed
+  /// record and 3 KB of headers.
   std::string deadLetterTopic = {};
   /// Also adds Spring Kafka's kafka_dlt-* headers to dead letters.
   bool springHeaders = false;

@@ -19,6 +19,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,6 +28,8 @@
 #include "admin/describe_topics.h"
 #include "admin/network_admin.h"
 #include "admin/topics.h"
+#include "base/text.h"
+#include "base/time_limit.h"
 #include "client/errors/cause.h"
 #include "client/logging/stall_log.h"
 
@@ -38,6 +41,9 @@ using Configs = admin::Outcomes<ConfigResource, std::vector<ConfigEntry>>;
 using Names = std::set<std::string>;
 
 constexpr const char* kMinIsr = "min.insync.replicas";
+constexpr const char* kRetention = "retention.ms";
+/// How long a retry topic keeps a record after its delay. It is Kafka's default retention.
+constexpr Millis kLeastRetryRetention = std::chrono::days(7);
 /// How long to wait for a broker to describe a topic that the group has assigned. It may have been deleted since.
 constexpr Duration kMetadataLag = std::chrono::seconds(10);
 
@@ -84,11 +90,11 @@ std::vector<NewTopic> missingTopics(const Settings& settings, const Stages& stag
     // or a record could be deleted before it is due.
     const std::int32_t partitions =
         source.partitions.empty() ? -1 : static_cast<std::int32_t>(source.partitions.size());
-    const Millis retention = stage->delay + std::chrono::days(7);
+    const Millis retention = stage->delay + kLeastRetryRetention;
     topics.push_back({.name = name,
                       .partitions = partitions,
                       .replicationFactor = replicasOf(source),
-                      .configs = {{"retention.ms", std::to_string(retention.count())}}});
+                      .configs = {{kRetention, std::to_string(retention.count())}}});
     copyMinIsr(configs, {stage->source}, topics.back());
   }
 
@@ -99,6 +105,34 @@ std::vector<NewTopic> missingTopics(const Settings& settings, const Stages& stag
   // records without a key, and keep only the last failure of each key.
   std::erase_if(topics, [&](const NewTopic& topic) { return !found.at(topic.name).error; });
   for (NewTopic& topic : topics) topic.configs["cleanup.policy"] = "delete";
+  return topics;
+}
+
+/// Returns a topic's retention.ms, or nothing if its configs could not be read.
+std::optional<std::int64_t> retentionOf(const Configs& configs, const std::string& topic) {
+  const auto found = configs.find({ConfigResource::Type::Topic, topic});
+  if (found == configs.end()) return std::nullopt;
+  const auto entry = std::ranges::find(found->second.value, kRetention, &ConfigEntry::name);
+  if (entry == found->second.value.end()) return std::nullopt;
+  return parseDecimal<std::int64_t>(entry->value.value_or(""));
+}
+
+/// The group commits past a record once its copy is stored, so the copy must not expire unhandled. Dead letters stay
+/// until someone deletes them. A retry topic is read by the group, so it needs only to last as long as its source.
+std::vector<NewTopic> withLongRetention(std::vector<NewTopic> topics, const Stages& stages, const Configs& configs) {
+  for (NewTopic& topic : topics) {
+    const auto stage = stages.find(topic.name);
+    if (stage == stages.end()) {
+      topic.configs[kRetention] = "-1";
+      topic.configs["retention.bytes"] = "-1";
+      continue;
+    }
+    const Millis source(retentionOf(configs, stage->second->source).value_or(0));
+    if (source < Millis(0))
+      topic.configs[kRetention] = "-1";
+    else if (source > kLeastRetryRetention)
+      topic.configs[kRetention] = std::to_string((withinLimit(source) + stage->second->delay).count());
+  }
   return topics;
 }
 
@@ -144,6 +178,19 @@ struct TopicCreation {
         return fail(client::errorAbout(outcome.error, "cannot create '" + name + "' for failed records"));
     }
     return {};
+  }
+
+  /// Returns true if the broker has refused topics, as a service's policy may, and other settings are worth a try.
+  [[nodiscard]] bool isRefusal(const Status& created) const {
+    return !created && !created.error().retriable() && !dispatcher.isStopping();
+  }
+
+  /// A forwarded record is not compressed and has more headers, so it may exceed the default size limit.
+  Status createForLargeRecords(const std::vector<NewTopic>& topics) {
+    std::vector<NewTopic> withSizeLimit = topics;
+    for (NewTopic& topic : withSizeLimit) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
+    const Status created = create(withSizeLimit);
+    return isRefusal(created) ? create(topics) : created;
   }
 
   /// A retry topic has its delay in its name. After the application changes a delay, records in the old topic stay
@@ -213,14 +260,11 @@ struct TopicCreation {
     if (!missingTopics(settings, stages, sources, found, {}).empty()) {
       KLAMM_TRY_ASSIGN(const auto configs, describeConfigs(sources, found));
       const std::vector<NewTopic> missing = missingTopics(settings, stages, sources, found, configs);
-      // A forwarded record is not compressed and has more headers, so it may exceed the default size limit. If the
-      // broker refuses the topics, try again without the higher limit, unless the error came from a stop.
-      std::vector<NewTopic> withSizeLimit = missing;
-      for (NewTopic& topic : withSizeLimit) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
-      Status status = create(withSizeLimit);
-      if (!status && !status.error().retriable() && !dispatcher.isStopping())
-        status = create(missing);  // a policy may limit the size
-      KLAMM_TRY(status);
+      const Status lasting = createForLargeRecords(withLongRetention(missing, stages, configs));
+      KLAMM_TRY(isRefusal(lasting) ? createForLargeRecords(missing) : lasting);
+      if (!lasting)
+        log.warn("failed records may expire, because their topic did not get a longer retention.ms: {}",
+                 lasting.error().message());
     }
 
     KLAMM_TRY(warnAboutOldRetryTopics());

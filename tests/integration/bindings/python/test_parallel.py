@@ -8,13 +8,16 @@ import contextvars
 import inspect
 import threading
 import time
+from typing import Any
 
 import pytest
 from test_process import script
 
 import klamm
 from klamm import errors
+from klamm.testing import Cluster
 
+DAY_MS = 86_400_000
 NOWHERE = {"bootstrap.servers": "127.0.0.1:1", "group.id": "g"}
 STRICT = {"ordering": "partition", "attempts": 1, "dead_letter_topic": "dead"}  # any failure makes a dead letter
 both = pytest.mark.parametrize("kind", [klamm.ParallelConsumer, klamm.aio.ParallelConsumer], ids=["threads", "tasks"])
@@ -126,6 +129,49 @@ def test_delays_and_retry_topics(kafka, member, delay):
 
     run(consumer, handle)
     assert seen == [("t", 1, True), ("t", 2, True)] and kafka.values("t.g.retry-50") == [b"7"]
+
+
+def reject_all(kafka: Cluster, member: dict[str, Any], **options: Any) -> None:
+    """Moves the records of topic t to the topic "dead"."""
+    consumer = klamm.ParallelConsumer(member, dead_letter_topic="dead", **options)
+
+    def reject(record: klamm.ConsumerRecord) -> None:
+        if record.offset == 9:
+            consumer.stop()
+        raise klamm.Reject("refused")
+
+    run(consumer, reject)
+
+
+def retention_of(kafka: Cluster, topic: str) -> int:
+    resource = klamm.ConfigResource(klamm.ConfigResourceType.TOPIC, topic)
+    with klamm.Admin(kafka.client_config()) as admin:
+        return int(admin.describe_configs([resource])[resource]["retention.ms"].value)
+
+
+def test_dead_letters_do_not_expire(kafka: Cluster, member: dict[str, Any]) -> None:
+    reject_all(kafka, member, ordering="partition")
+    kafka.advance(8 * DAY_MS / 1000)
+    assert not kafka.values("t") and len(kafka.values("dead")) == 10
+
+
+@pytest.mark.parametrize("source, retry", [(-1, -1), (30 * DAY_MS, 30 * DAY_MS + 50), (DAY_MS, 7 * DAY_MS + 50)])
+def test_a_retry_topic_keeps_records_as_long_as_its_source(kafka: Cluster, source: int, retry: int) -> None:
+    kafka.create_topic("t", configs={"retention.ms": str(source)})
+    kafka.produce("t", map(str, range(10)))
+    member = kafka.client_config() | {"group.id": "g", "auto.offset.reset": "earliest"}
+    reject_all(kafka, member, ordering="none", retry_topics=[0.05])
+    assert retention_of(kafka, "t.g.retry-50") == retry
+
+
+@pytest.mark.parametrize("refusals, retention", [(1, -1), (2, 7 * DAY_MS), (3, 7 * DAY_MS)])
+def test_a_policy_may_refuse_the_size_or_the_retention_of_dead_letters(
+    kafka: Cluster, member: dict[str, Any], caplog: pytest.LogCaptureFixture, refusals: int, retention: int
+) -> None:
+    kafka.fail_requests("CreateTopics", "POLICY_VIOLATION", count=refusals)
+    reject_all(kafka, member, ordering="partition")
+    assert retention_of(kafka, "dead") == retention
+    assert ("failed records may expire" in caplog.text) == (retention != -1)
 
 
 @both
