@@ -80,7 +80,6 @@ int main(int argc, char** argv) {
   try {
     klamm::Config reading{{"bootstrap.servers", argv[1]},
                           {"group.id", argv[4]},
-                          {"isolation.level", "read_committed"},
                           {"enable.auto.commit", "false"},
                           {"auto.offset.reset", "earliest"}};
     // If this program dies and is not restarted, readers of the output wait for the transaction to time out.

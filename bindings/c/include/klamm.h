@@ -465,8 +465,8 @@ KLAMM_API int32_t klamm_consumer_positions(klamm_consumer_t* consumer, klamm_par
 /* Gets the distance from a partition's position to its last known end, or -1 if either is unknown. Never blocks. */
 KLAMM_API int32_t klamm_consumer_current_lag(klamm_consumer_t* consumer, const char* topic, int32_t partition,
                                              int64_t* lag, klamm_error_t** error);
-/* These get the first offset or the end offset of each partition. The end offset follows the last record. With
- * isolation.level=read_committed it is the last stable offset. */
+/* These get the first offset or the end offset of each partition. The end offset is the last stable offset, or the high
+ * watermark with isolation.level=read_uncommitted. */
 KLAMM_API int32_t klamm_consumer_beginning_offsets(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
                                                    int64_t timeout_ms, klamm_partitions_t** offsets,
                                                    klamm_error_t** error);

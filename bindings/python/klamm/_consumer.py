@@ -334,7 +334,7 @@ class ConsumerBackend(Backend):
     ) -> dict[TopicPartition, int]:
         """Returns the offset after each partition's last record, like Java's endOffsets().
 
-        With isolation.level=read_committed, that is the last stable offset.
+        That is the last stable offset, or the high watermark with isolation.level=read_uncommitted.
         Raises KafkaTimeoutError after `timeout` seconds, by default default.api.timeout.ms, and AuthorizationError.
         """
         return _numbers_in(await self._request(c.consumer_end_offsets_async, _list_of(partitions), timeout))

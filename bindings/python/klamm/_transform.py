@@ -29,8 +29,8 @@ class TransformLoop:
         transform: Callable[[ConsumerRecord[Any, Any]], object],
         max_attempts: int,
     ) -> None:
-        keys = ("enable.auto.commit", "isolation.level")
-        auto_commit, isolation = (consumer.config.get(key, "").strip().lower() for key in keys)
+        defaults = {"enable.auto.commit": "true", "isolation.level": "read_committed"}
+        auto_commit, isolation = (consumer.config.get(*default).strip().lower() for default in defaults.items())
         if auto_commit not in ("false", "f", "0") or isolation != "read_committed":
             raise errors.ConfigError("the consumer needs enable.auto.commit=false and isolation.level=read_committed")
         self._consumer, self._producer = consumer, producer
@@ -166,8 +166,8 @@ def consume_transform_produce(
     A bad record ends the loop. To handle it in `transform`, let your deserializer return a placeholder instead.
     A serializer that waits for its schema longer than max.block.ms also ends it.
 
-    Java has no counterpart. Raises ConfigError unless the consumer has enable.auto.commit=false and
-    isolation.level=read_committed. Also raises the errors of poll(), and that of the last attempt.
+    Java has no counterpart. Raises ConfigError unless the consumer has enable.auto.commit=false, or if it has
+    isolation.level=read_uncommitted. Also raises the errors of poll(), and that of the last attempt.
     """
     _arguments.instance("consumer", consumer, Consumer)
     _arguments.instance("producer", producer, Producer)

@@ -132,7 +132,7 @@ class KLAMM_EXPORT Config {
   /// Returns the text set for a key, or std::nullopt if the key is not set.
   [[nodiscard]] std::optional<std::string> find(std::string_view name) const;
   [[nodiscard]] bool has(std::string_view name) const { return properties_.find(name) != properties_.end(); }
-  /// Returns a key's value, or Kafka's default for `client` if it is not set. A null default gives empty or zero.
+  /// Returns a key's value, or its default for `client` if it is not set. A null default gives empty or zero.
   template <class T>
   [[nodiscard]] T get(ConfigKey<T> key, ClientKind client) const;
   [[nodiscard]] const Map& properties() const& noexcept { return properties_; }

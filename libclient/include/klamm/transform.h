@@ -52,7 +52,8 @@ struct TransformOptions {
 /// When a reset chooses a partition's position, as auto.offset.reset does for a new group, the loop commits that offset
 /// in a transaction of its own before it reads the partition. No transaction begins while the member rejoins its group.
 ///
-/// Throws ConfigException unless the consumer has enable.auto.commit=false and isolation.level=read_committed.
+/// Throws ConfigException unless the consumer has enable.auto.commit=false, or if it has
+/// isolation.level=read_uncommitted.
 ///
 /// Blocks until `options.stop` is requested or Consumer::wakeup() is called. If `transform` throws, the loop aborts,
 /// rewinds and rethrows, and you may call it again. After any KafkaException other than

@@ -23,10 +23,10 @@ class ProducerTransactions : public ClientTest {
     producer.send({.topic = topic_, .partition = partition, .value = value}).get();
   }
   /// Returns every value in the partition. A final record shows that nothing else is coming.
-  std::vector<std::string> readAll(std::int32_t partition = 0, const char* isolation = "read_committed") {
+  std::vector<std::string> readAll(std::int32_t partition = 0, const Config& settings = {}) {
     TextProducer plain(config());
     write(plain, "end", partition);
-    TextConsumer consumer(consumerConfig("", {{"isolation.level", isolation}}));
+    TextConsumer consumer(consumerConfig("").merge(settings));
     consumer.assign({{topic_, partition}});
     std::vector<std::string> values;
     eventually("the last record is readable", [&] {
@@ -39,7 +39,7 @@ class ProducerTransactions : public ClientTest {
   const std::string topic_ = makeTopic("transactions", 2);
 };
 
-TEST_F(ProducerTransactions, ReadCommittedSkipsExactlyTheAbortedRecords) {
+TEST_F(ProducerTransactions, AConsumerSkipsExactlyTheAbortedRecordsUnlessItAsksForThem) {
   TextProducer first = begin("1"), second = begin("2", config({{"compression.type", "lz4"}}));
   write(first, "a");
   write(second, "aborted");
@@ -55,8 +55,8 @@ TEST_F(ProducerTransactions, ReadCommittedSkipsExactlyTheAbortedRecords) {
   second.commitTransaction();
   first.close();  // aborts the open transaction
   EXPECT_THAT(readAll(0), ElementsAre("a", "b", "d"));
-  EXPECT_THAT(readAll(1), ElementsAre("c"));
-  EXPECT_THAT(readAll(0, "read_uncommitted"), ElementsAre("a", "aborted", "b", "d", "aborted"));
+  EXPECT_THAT(readAll(1, {{"isolation.level", "read_committed"}}), ElementsAre("c"));
+  EXPECT_THAT(readAll(0, {{"isolation.level", "read_uncommitted"}}), ElementsAre("a", "aborted", "b", "d", "aborted"));
 }
 
 /// Before Kafka 2.5, the broker forgets the producer together with its records.

@@ -120,7 +120,7 @@ TEST_F(Transform, GivesUpAfterMaxAttemptsAndEndsAtAWakeup) {
 
   TextConsumer automatic(config({{"group.id", "g"}, {"isolation.level", "read_committed"}}));
   EXPECT_THROW(consumeTransformProduce(automatic, producer, [](const auto&) {}), ConfigException);
-  TextConsumer uncommitted(consumerConfig("g"));
+  TextConsumer uncommitted(consumerConfig("g", {{"isolation.level", "read_uncommitted"}}));
   EXPECT_THROW(consumeTransformProduce(uncommitted, producer, [](const auto&) {}), ConfigException);
 }
 

@@ -76,6 +76,7 @@ PropertyMap perfConsumerProperties(const Arguments& arguments) {
   properties["group.id"] = arguments.text("group").value_or(fmt::format("perf-consumer-{}", number));
   mergeOption(properties, arguments, "fetch-size", "max.partition.fetch.bytes", "");
   properties["auto.offset.reset"] = arguments.has("from-latest") ? "latest" : "earliest";
+  properties.try_emplace("isolation.level", "read_uncommitted");  // Kafka's default
   return properties;
 }
 

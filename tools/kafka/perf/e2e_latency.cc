@@ -103,6 +103,7 @@ PropertyMap latencyProperties(const Arguments& arguments) {
   properties["enable.auto.commit"] = "false";  // the file may name an application's group
   if (!properties.contains("queue.buffering.max.ms")) properties.emplace("linger.ms", "0");
   properties.emplace("fetch.max.wait.ms", "0");
+  properties.emplace("isolation.level", "read_uncommitted");  // Kafka's default
   return properties;
 }
 

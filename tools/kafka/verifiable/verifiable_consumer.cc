@@ -68,6 +68,7 @@ PropertyMap verifiableConsumerProperties(const Arguments& arguments) {
   if (const auto name = arguments.text("group-instance-id")) properties["group.instance.id"] = *name;
   properties["enable.auto.commit"] = arguments.has("enable-autocommit") ? "true" : "false";
   properties["auto.offset.reset"] = arguments.textOr("reset-policy", "earliest");
+  properties.try_emplace("isolation.level", "read_uncommitted");  // Kafka's default
   return properties;
 }
 

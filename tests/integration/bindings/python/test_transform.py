@@ -13,7 +13,7 @@ from klamm import errors
 from klamm._driver import run
 
 INPUT = [b"0", b"1", b"2", b"3"]
-READING = {"enable.auto.commit": False, "isolation.level": "read_committed"}
+READING = {"enable.auto.commit": False}
 ERRORS = {
     "REGISTRY_UNAVAILABLE": errors.RegistryUnavailableError,
     "REGISTRY_ACCESS_FAILED": errors.RegistryAccessError,
