@@ -94,7 +94,7 @@ class Consumer {
   template <class = void>
   void subscribePattern(std::string regex, RebalanceCallbacks callbacks);
 
-  /// Subscribes to the topics that the broker matches against a pattern, so the consumer need not list all topics:
+  /// Subscribes to the topics that the broker matches against a pattern, so the consumer need not watch all topics:
   ///
   ///     consumer.subscribe(klamm::SubscriptionPattern{"orders-.*"});
   ///
@@ -186,7 +186,7 @@ class Consumer {
   /// Returns the first offset of each partition.
   [[nodiscard]] Offsets beginningOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout = {});
 
-  /// Returns each partition's high watermark, or its last stable offset with isolation.level=read_committed.
+  /// Returns each partition's last stable offset, or its high watermark with isolation.level=read_uncommitted.
   [[nodiscard]] Offsets endOffsets(const TopicPartitions& partitions, std::optional<Millis> timeout = {});
 
   /// Finds the first record at or after the given time in each partition. Times are milliseconds since the Unix epoch.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "admin/call_helpers.h"
+#include "client/commit_metadata.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/47_offset_delete.h"
@@ -74,6 +75,7 @@ Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
       committed.metadata = partition.metadata.value_or("");
     }
   }
+  client::hideNotes(offsets);
   return Error();
 }
 

@@ -50,13 +50,6 @@ Millis millisUntil(TimePoint deadline, TimePoint now) noexcept {
   return std::chrono::ceil<Millis>(std::clamp<Duration>(deadline - now, {}, std::chrono::hours(1)));
 }
 
-/// These errors are normal while the group rebalances, and a later commit may succeed.
-bool isCausedByRebalance(const Error& commitError) noexcept {
-  const ErrorCode code = commitError.code();
-  return code == ErrorCode::RebalanceInProgress || code == ErrorCode::CommitFailed ||
-         code == ErrorCode::StaleMemberEpoch;
-}
-
 Error forkedChildError() {
   return {ErrorCode::IllegalState, "cannot use this parallel consumer in a forked child: create a new one there"};
 }
@@ -137,9 +130,6 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   for (const auto& [name, stage] : stages_) {
     if (stage->isRetry()) access_.alwaysResetToEarliest(name);
   }
-  // Delays and retries hold the offset back, so retention may delete it. The default of "latest" would then skip the
-  // whole backlog. A policy that the application has set is obeyed.
-  if (!settings_.consumer.has(config::autoOffsetReset.name)) access_.resetOutOfRangeToEarliest();
 
   // There is a producer only if failed records go to retry or dead-letter topics.
   threads_.reserve(static_cast<std::size_t>(settings_.options.threads) + 1);
@@ -309,7 +299,7 @@ void Processor::onCommit(const OffsetMap& stored, const std::vector<Commit::Prog
 
   // A refused commit puts no record at risk, so the run goes on, as with a plain consumer's automatic commits. If the
   // member is fenced or has lost a permission, poll() ends the run.
-  const bool isRefused = error && !error.retriable() && !isCausedByRebalance(error);
+  const bool isRefused = error && !error.retriable() && !consumer::isCausedByRebalance(error);
   if (isRefused) log_.warn("the automatic commit failed: {}", error.message());
 
   // Retry a transient failure soon. A refusal is likely to last, so it waits for the interval, and does not flood the

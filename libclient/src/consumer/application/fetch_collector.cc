@@ -369,13 +369,11 @@ Error FetchCollector::handleError(const FetchedPartition& fetched, Error error) 
     PartitionState* state = subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
     if (state == nullptr) return {};  // the entry has just become stale, and its error with it
 
-    // The application sees an offset that is out of range only with auto.offset.reset=none. A ParallelConsumer may ask
-    // for the start of the log, because the default of "latest" would skip its whole backlog.
+    // The application sees an offset that is out of range only with auto.offset.reset=none.
     if (error.code() == ErrorCode::OffsetOutOfRange &&
         subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {
       state->isOutOfRange = true;
-      subscriptions.requestReset(*state, resetsToEarliest_ ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
-                                                           : subscriptions.defaultReset(*state));
+      subscriptions.requestReset(*state, subscriptions.defaultReset(*state));
       error = {};
     } else if (fetched.isBrokerError()) {
       // It may be transient, so drop the entry and let the next poll fetch again. startAt() clears the backoff, without

@@ -32,7 +32,6 @@ class FetchCollector {
   [[nodiscard]] bool restoreTaken(const TopicPartition& partition, const OffsetAndMetadata& to);
 
   void disableDecompressionHelper() noexcept { helper_.disable(); }
-  void resetOutOfRangeToEarliest() noexcept { resetsToEarliest_ = true; }
 
  private:
   struct Round;
@@ -60,7 +59,6 @@ class FetchCollector {
   FetchBuffer::Queue drained_;     ///< by the last collect(), for restoreTaken()
   TimePoint turnEndsAt_ = kNever;  ///< see extendsTurn()
   bool isCollecting_ = false;
-  bool resetsToEarliest_ = false;
 };
 
 }  // namespace klamm::consumer

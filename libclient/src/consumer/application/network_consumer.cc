@@ -350,6 +350,10 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   out = membership_.member;
   out.groupId = settings_.group.groupId;
   out.groupInstanceId = settings_.group.instanceId;
+  if (settings_.reset.kind == ResetPolicy::Kind::Unset) {
+    const MutexLock lock(shared_->mutex);
+    out.initialPartitionCounts = shared_->subscriptions.initialPartitions().counts();
+  }
   return {};
 }
 

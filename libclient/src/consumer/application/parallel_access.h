@@ -43,8 +43,6 @@ class ParallelAccess {
 
   /// Overrides auto.offset.reset for one topic.
   void alwaysResetToEarliest(const std::string& topic);
-  /// Resets a position that is out of range to the start of the log, unless auto.offset.reset is none.
-  void resetOutOfRangeToEarliest() noexcept { consumer_.collector_.resetOutOfRangeToEarliest(); }
 
  private:
   NetworkConsumer& consumer_;

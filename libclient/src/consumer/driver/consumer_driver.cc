@@ -25,6 +25,7 @@
 
 #include "base/check.h"
 #include "base/simulation.h"
+#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "consumer/common/needs_report.h"
 #include "consumer/fetch/fetch_call.h"
@@ -85,6 +86,8 @@ OffsetQueries::Settings querySettings(const ConsumerSettings& settings) {
 
 Positions::Settings positionSettings(const ConsumerSettings& settings) {
   return {.hasGroup = settings.hasGroup,
+          .isResetUnset = settings.reset.kind == ResetPolicy::Kind::Unset,
+          .autoCommit = settings.autoCommit,
           .readCommitted = settings.fetch.readCommitted,
           .requestTimeout = settings.group.requestTimeout,
           .retryBackoff = settings.group.retryBackoff};
@@ -109,6 +112,12 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
     const MutexLock lock(shared.mutex);
     return shared.subscriptions.validityOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
   };
+  if (settings.reset.kind == ResetPolicy::Kind::Unset) {
+    hooks.initialCount = [&shared](const std::string& topic) {
+      const MutexLock lock(shared.mutex);
+      return shared.subscriptions.initialPartitions().countOf(topic);
+    };
+  }
   hooks.responded = [&shared, &clock = context.clock](TimePoint sentAt) {
     const TimePoint now = clock.now();
     const MutexLock lock(shared.mutex);
@@ -400,6 +409,10 @@ void ConsumerDriver::updateTopicsOfInterest() {
 
     // A pattern that we match ourselves needs all topics. A new one waits for a poll too, unless it replaces another.
     all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || watchesAllTopics_);
+    // The broker's pattern needs them once. A topic that is assigned later may be new, or only come from another
+    // member.
+    if (subscriptions.type() == SubscriptionType::BrokerPattern && settings_.reset.kind == ResetPolicy::Kind::Unset)
+      all = !subscriptions.initialPartitions().hasAllMatches();
   }
 
   if (all != watchesAllTopics_) {
@@ -514,7 +527,10 @@ void ConsumerDriver::runCommits(TimePoint now) {
 
 void ConsumerDriver::lookUpCommitted(OffsetCommits::Lookup lookup) {
   lookup.done = [this, done = std::move(lookup.done)](Result<OffsetMap> offsets) {
-    if (offsets) positions_.noteEpochs(*offsets);
+    if (offsets) {
+      positions_.noteEpochs(*offsets);
+      client::hideNotes(*offsets);
+    }
     done(std::move(offsets));
   };
   // The test is only a safeguard: without group.id, committed() fails before it gets here.

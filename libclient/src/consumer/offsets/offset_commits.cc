@@ -26,6 +26,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "protocol/field_versions.h"
 
@@ -41,17 +42,20 @@ std::map<std::string, std::vector<std::int32_t>> byTopic(const TopicPartitions& 
   return topics;
 }
 
-protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const TopicPartitions& partitions,
+protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const OffsetCommits::Lookup& lookup,
                                            const std::optional<ConsumerGroupMetadata>& member, std::int16_t version) {
   protocol::OffsetFetchRequest request;
   // Wait for pending transactional commits (KIP-447), or we would read their input again. As in Java, this applies at
   // every isolation level.
-  request.requireStable = protocol::versions::offset_fetch_request::kRequireStable.contains(version);
+  request.requireStable =
+      !lookup.listsAll && protocol::versions::offset_fetch_request::kRequireStable.contains(version);
 
   const auto fill = [&](auto& ofGroup) {
     ofGroup.groupId = groupId;
+    ofGroup.topics.reset();  // null means all
+    if (lookup.listsAll) return;
     ofGroup.topics.emplace();
-    for (auto& [topic, numbers] : byTopic(partitions)) {
+    for (auto& [topic, numbers] : byTopic(lookup.partitions)) {
       auto& entry = ofGroup.topics->emplace_back();
       entry.name = topic;
       entry.partitionIndexes = numbers;
@@ -180,6 +184,12 @@ Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response
   // Before version 8, the topics are at the top level.
   KLAMM_TRY(addCommitted(response.topics, offsets));
   return offsets;
+}
+
+bool isCausedByRebalance(const Error& commitError) noexcept {
+  const ErrorCode code = commitError.code();
+  return code == ErrorCode::RebalanceInProgress || code == ErrorCode::CommitFailed ||
+         code == ErrorCode::StaleMemberEpoch;
 }
 
 OffsetCommits::OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
@@ -350,6 +360,7 @@ bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
 /// A topic gets an id only if all its offsets have one.
 protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit, bool includesUndecided) const {
   protocol::OffsetCommitRequest request;
+  std::optional<std::int32_t> initialCount;
   commit.isUndecided = false;
   for (const auto& [partition, offset] : commit.offsets) {
     // An offset has no topic id if we have not read its partition, or the broker has no ids. It cannot be judged.
@@ -364,14 +375,16 @@ protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit, bool 
 
     // The offsets are sorted, so those of one topic are adjacent.
     const Uuid id = hasId ? found->second : Uuid();
-    if (request.topics.empty() || request.topics.back().name != partition.topic)
+    if (request.topics.empty() || request.topics.back().name != partition.topic) {
       request.topics.push_back({.name = partition.topic, .topicId = id});
+      if (hooks_.initialCount) initialCount = hooks_.initialCount(partition.topic);
+    }
     if (request.topics.back().topicId != id) request.topics.back().topicId = {};
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partitionIndex = partition.partition;
     entry.committedOffset = offset.offset;
     entry.committedLeaderEpoch = offset.leaderEpoch.value_or(-1);
-    entry.committedMetadata = offset.metadata;
+    entry.committedMetadata = client::commitMetadata(offset, initialCount);
   }
   return request;
 }
@@ -591,7 +604,7 @@ void OffsetCommits::sendLookup(client::NodeId node, const LookupPtr& lookup) {
   network_.sendBuilt<protocol::OffsetFetchRequest>(
       node, client::Channel::Coordinator,
       [groupId = settings_.groupId, lookup, member](std::int16_t version) -> Result<protocol::OffsetFetchRequest> {
-        return lookupRequest(groupId, lookup->partitions, member, version);
+        return lookupRequest(groupId, *lookup, member, version);
       },
       options, lifetime_.guard([this, node, lookup](Result<protocol::OffsetFetchResponse> response) {
         onLookupResponse(node, lookup, std::move(response));

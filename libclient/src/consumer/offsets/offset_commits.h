@@ -31,6 +31,8 @@ namespace klamm::consumer {
 
 /// Returns the offsets in an OffsetFetch response of any version. Omits partitions with no committed offset.
 [[nodiscard]] Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response);
+/// Returns true if a member's commit can get this error while its group rebalances. A later commit may succeed.
+[[nodiscard]] bool isCausedByRebalance(const Error& commitError) noexcept;
 
 /// Sends commits in call order over one connection, so an old commit never overwrites a newer one. A retriable commit
 /// (`untilDeadline`) blocks later ones until it has a response. After a transient failure, it returns to the front of
@@ -93,6 +95,8 @@ class OffsetCommits {
     TopicPartitions partitions = {};
     TimePoint deadline = {};
     std::function<void(Result<OffsetMap>)> done = {};
+    /// Asks for all the group's offsets instead. It does not wait for transactions, of which some may always be open.
+    bool listsAll = false;
     Retry retry = {};
   };
   /// Callbacks into the membership and the positions.
@@ -103,6 +107,8 @@ class OffsetCommits {
     std::function<void(ErrorCode, std::int32_t generation)> refused = {};
     /// See SubscriptionState::validityOf().
     std::function<OffsetValidity(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> validity = {};
+    /// See InitialPartitions::countOf(). If it is null, commits carry no note.
+    std::function<std::optional<std::int32_t>(const std::string& topic)> initialCount = {};
     std::function<void(TimePoint sentAt)> responded = {};  ///< an OffsetCommit request has a response
     /// run() has something to do. Only a successful commit is sure not to concern the rest of the member.
     std::function<void(bool concernsMember)> changed = {};

@@ -2,7 +2,8 @@
 // In Java, this is OffsetFetcher's reset and validation, and ConsumerCoordinator's lookup of committed offsets. Each
 // phase before Fetching ends with a request:
 //
-//     Initializing     OffsetFetch for the group; without a group or a commit: auto.offset.reset
+//     Initializing     OffsetFetch for the group; without a group or a commit: auto.offset.reset. If that is not set, a
+//                      second OffsetFetch asks for the group's other commits, whose notes show if the partition is new.
 //     AwaitReset       ListOffsets to the leader
 //     AwaitValidation  OffsetForLeaderEpoch to the leader (KIP-320): was the log truncated below the position?
 //
@@ -26,6 +27,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
@@ -37,10 +39,24 @@ namespace {
 
 using Phase = PartitionState::Phase;
 
-/// by_duration (KIP-1106) starts at the end of the log if no record is recent enough. That end is looked up first,
-/// because a later lookup would skip a record that arrives between the two.
+/// Without auto.offset.reset, a position that is out of range moves to the nearest offset that the log has. Going to
+/// the end would skip the backlog after retention. Going to the start would replay the whole log for an offset that is
+/// too high, such as one from another cluster.
+bool movesToNearest(const PartitionState& state) noexcept {
+  return state.resetTo.kind == ResetPolicy::Kind::Unset && state.isOutOfRange;
+}
+
+/// Such a move needs both ends of the log. And by_duration (KIP-1106) starts at the end if no record is recent enough.
+/// That end is looked up first, because a later lookup would skip a record that arrives between the two.
 bool needsEndFirst(const PartitionState& state) noexcept {
-  return state.resetTo.kind == ResetPolicy::Kind::ByDuration && !state.endAtReset;
+  return (state.resetTo.kind == ResetPolicy::Kind::ByDuration || movesToNearest(state)) && !state.endAtReset;
+}
+
+/// Returns where a reset ends, given the result of its last lookup, or -1.
+std::int64_t offsetAfterReset(const PartitionState& state, std::int64_t found) noexcept {
+  if (!state.endAtReset) return found;
+  if (!movesToNearest(state)) return found >= 0 ? found : *state.endAtReset;  // -1: no record is recent enough
+  return found >= 0 ? std::max(found, std::min(state.position.offset, *state.endAtReset)) : -1;
 }
 
 Error outOfRange(const PartitionState& state) {
@@ -72,7 +88,12 @@ Positions::Positions(Settings settings, const LookupContext& context, ConsumerSh
       log_(context.log),
       changed_(context.changed),
       topicChecks_({.requestTimeout = settings.requestTimeout, .retryBackoff = settings.retryBackoff}, context, shared),
-      epochChecks_(settings.requestTimeout, context, coordinator, queries) {}
+      epochChecks_(settings.requestTimeout, context, coordinator, queries) {
+  if (!settings.isResetUnset || !settings.autoCommit) return;
+  startCommits_.emplace(
+      StartCommits::Settings{.requestTimeout = settings.requestTimeout, .retryBackoff = settings.retryBackoff}, context,
+      shared, *commits);
+}
 
 std::int32_t Positions::leaderEpoch(const TopicPartition& partition) const {
   const auto cluster = metadata_.snapshot();
@@ -96,6 +117,7 @@ TimePoint Positions::run(TimePoint now) {
   validate(*cluster, now);
   reset(*cluster, now);
   wakeAt = std::min(wakeAt, epochChecks_.run(*cluster, now));
+  if (startCommits_) wakeAt = std::min(wakeAt, startCommits_->run(now));
 
   // Only a backoff needs the timer. A lookup in flight ends with its response, and a time in the past would make the
   // timer spin while the partition waits for a leader or a permission.
@@ -110,7 +132,32 @@ TimePoint Positions::run(TimePoint now) {
   return wakeAt;
 }
 
+void Positions::notePartitionCount(const std::string& topic, const client::ClusterSnapshot& cluster) {
+  if (!settings_.isResetUnset) return;
+  const client::TopicMetadata* known = cluster.topic(topic);
+  if (known == nullptr) return;
+  // A topic that is being created has LeaderNotAvailable. Any other error, such as a missing permission, also comes
+  // without partitions, and taking that for a new topic would replay an old one.
+  if (known->error == ErrorCode::None || known->error == ErrorCode::UnknownTopicOrPartition ||
+      known->error == ErrorCode::LeaderNotAvailable)
+    shared_.subscriptions.initialPartitions().lower(topic, static_cast<std::int32_t>(known->partitions.size()));
+}
+
+void Positions::noteSubscribedTopics(const client::ClusterSnapshot& cluster) {
+  SubscriptionState& subscriptions = shared_.subscriptions;
+  for (const std::string& topic : subscriptions.topics()) notePartitionCount(topic, cluster);
+
+  if (!cluster.hasAllTopics || subscriptions.initialPartitions().hasAllMatches()) return;
+  const TopicMatcher matches = subscriptions.matcher();
+  if (!matches) return;
+  for (const auto& [topic, metadata] : cluster.topics) {
+    if (matches(topic)) notePartitionCount(topic, cluster);
+  }
+  subscriptions.initialPartitions().setHasAllMatches(true);
+}
+
 void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapshot& cluster) {
+  notePartitionCount(state.name->topic, cluster);
   const Uuid formerId = state.topicId;
   topicChecks_.noteTopicId(shared_.subscriptions, state, cluster);
   const client::PartitionMetadata* known = cluster.partition(state.name->topic, state.name->partition);
@@ -131,6 +178,7 @@ void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapsho
 
 void Positions::onClusterChanged(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
+  if (settings_.isResetUnset) noteSubscribedTopics(cluster);
   AssignedPartitions& partitions = shared_.subscriptions.partitions();
   for (const auto& [partition, state] : partitions) noteMetadata(partitions.mark(state), cluster);
   shared_.notify();  // position() may be waiting for a validation that is no longer needed
@@ -179,7 +227,7 @@ void Positions::startWithoutCommit(PartitionState& state) {
 }
 
 void Positions::lookUpCommitted(TimePoint now) {
-  const auto requested = std::make_shared<std::vector<PendingPartition>>();
+  std::vector<PendingPartition> requested;
   {
     const MutexLock lock(shared_.mutex);
     // needingLookUp() skips a partition that lacks a permission, is backing off, or awaits a lookup or a topic check.
@@ -187,7 +235,7 @@ void Positions::lookUpCommitted(TimePoint now) {
       // A consumer without group.id has no commits to look up.
       // The null test is only a safeguard: the driver creates commits_ whenever there is a group.
       if (settings_.hasGroup && commits_ != nullptr) {
-        requested->push_back({.partition = *state->name, .incarnation = state->incarnation});
+        requested.push_back({.partition = *state->name, .incarnation = state->incarnation});
         state->isLookingUp = true;
       } else {
         startWithoutCommit(*state);
@@ -195,19 +243,34 @@ void Positions::lookUpCommitted(TimePoint now) {
     }
   }
   // changed_() makes the driver run another round, which comes here again. An empty lookup would thus be a busy loop.
-  if (requested->empty()) return;
-
-  OffsetCommits::Lookup lookup;
-  for (const PendingPartition& pending : *requested) lookup.partitions.push_back(pending.partition);
-  lookup.deadline = now + settings_.requestTimeout;
-  lookup.done = lifetime_.guard(
-      [this, requested](Result<OffsetMap> offsets) { onCommittedOffsets(*requested, std::move(offsets)); });
-  commits_->lookUp(std::move(lookup));
+  if (requested.empty()) return;
+  startLookup(std::move(requested), /*listsAll=*/false, now);
   changed_();
 }
 
-void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requested, Result<OffsetMap> offsets) {
+void Positions::startLookup(std::vector<PendingPartition> requested, bool listsAll, TimePoint now) {
+  OffsetCommits::Lookup lookup{.deadline = now + settings_.requestTimeout, .listsAll = listsAll};
+  for (const PendingPartition& pending : requested) lookup.partitions.push_back(pending.partition);
+  lookup.done = lifetime_.guard([this, requested = std::move(requested), listsAll](Result<OffsetMap> offsets) {
+    onCommittedOffsets(requested, listsAll, std::move(offsets));
+  });
+  commits_->lookUp(std::move(lookup));
+}
+
+void Positions::readNotes(const std::vector<PendingPartition>& requested, const OffsetMap& committed) {
+  std::set<std::string_view> topics;
+  for (const PendingPartition& pending : requested) topics.insert(pending.partition.topic);
+  for (const auto& [partition, offset] : committed) {
+    const std::optional<std::int32_t> count = client::initialCountIn(offset.metadata);
+    if (count && topics.contains(partition.topic))
+      shared_.subscriptions.initialPartitions().lower(partition.topic, *count);
+  }
+}
+
+void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requested, bool listsAll,
+                                   Result<OffsetMap> offsets) {
   const TimePoint now = clock_.now();
+  std::vector<PendingPartition> undecided;
   {
     const MutexLock lock(shared_.mutex);
     auto& subscriptions = shared_.subscriptions;
@@ -215,6 +278,8 @@ void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requeste
       // The application hears only of errors that a retry will not cure. Closed just means that it is closing.
       if (!offsets.error().retriable() && offsets.error().code() != ErrorCode::Closed) shared_.raise(offsets.error());
       retryLater(requested, {}, now);  // OffsetCommits logs it
+    } else if (settings_.isResetUnset) {
+      readNotes(requested, *offsets);
     }
 
     for (const PendingPartition& pending : requested) {
@@ -232,16 +297,28 @@ void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requeste
                                              .offsetEpoch = found->second.leaderEpoch,
                                              .leaderEpoch = leaderEpoch(pending.partition)});
         noteMetadata(*state, *metadata_.snapshot());
+      } else if (settings_.isResetUnset && !listsAll && !subscriptions.initialPartitions().isNew(pending.partition)) {
+        // Only the commits of other members' partitions may show that this one is new.
+        undecided.push_back(pending);
+        state->isLookingUp = true;
       } else {
         startWithoutCommit(*state);
       }
     }
     shared_.notify();
   }
+  if (!undecided.empty()) startLookup(std::move(undecided), /*listsAll=*/true, now);
   changed_();
 }
 
 // ---- resets ---------------------------------------------------------------------------------------------------------
+
+std::int64_t Positions::resetTarget(const PartitionState& state) const {
+  if (needsEndFirst(state)) return protocol::kLatestTimestamp;
+  if (state.resetTo.kind != ResetPolicy::Kind::Unset) return state.resetTo.timestamp(clock_.wallMillis());
+  const bool needsStart = movesToNearest(state) || shared_.subscriptions.initialPartitions().isNew(*state.name);
+  return needsStart ? protocol::kEarliestTimestamp : protocol::kLatestTimestamp;
+}
 
 void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
   OffsetTargets targets;
@@ -261,8 +338,8 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
         raise(state, outOfRange(state));
         continue;
       }
-      targets[partition] =
-          needsEndFirst(state) ? protocol::kLatestTimestamp : state.resetTo.timestamp(clock_.wallMillis());
+      notePartitionCount(partition.topic, cluster);  // the snapshot can be newer than the last onClusterChanged()
+      targets[partition] = resetTarget(state);
       pending[partition] = {.partition = partition, .incarnation = state.incarnation};
     }
     if (targets.empty()) return;
@@ -335,19 +412,19 @@ void Positions::applyReset(const PendingPartition& pending, const FoundOffset& f
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
       raise(*state, client::partitionError(found.error, "resetting the offset of", pending.partition));
   } else if (found.offset >= 0 && needsEndFirst(*state)) {
-    // This was the first of by_duration's two lookups. The partition stays due, and the next one asks for the time.
+    // This was the first of two lookups. The partition stays due.
     state->endAtReset = found.offset;
-  } else if (const std::int64_t offset = found.offset >= 0 ? found.offset : state->endAtReset.value_or(-1);
-             offset >= 0) {
-    // An offset of -1 means that no record is recent enough for by_duration, which then starts at the saved end.
+  } else if (const std::int64_t offset = offsetAfterReset(*state, found.offset); offset >= 0) {
     stalls_.succeed(pending.partition, now);
     logReset(*state, offset);
+    // The partition has no commit. A seek to either end has another policy, and is left to the periodic commit.
+    const bool isStart = state->resetTo.kind == ResetPolicy::Kind::Unset && !state->isOutOfRange;
 
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
     subscriptions.startAt(*state, {.offset = offset, .leaderEpoch = leaderEpoch(pending.partition)},
                           /*validate=*/false);
-    subscriptions.noteReset(*state);
+    subscriptions.noteReset(*state, /*holds=*/isStart && startCommits_);
 
     // A partition that was read before may still be tied to a deleted topic's id, and commits of the new position would
     // be dropped as obsolete. Any other partition gets its id from its first fetch.
@@ -360,10 +437,12 @@ void Positions::applyReset(const PendingPartition& pending, const FoundOffset& f
 
 void Positions::logReset(const PartitionState& state, std::int64_t offset) const {
   const TopicPartition& partition = *state.name;
+  if (movesToNearest(state) && offset == state.position.offset) return;  // the log has that offset after all
+
+  const std::int64_t target = resetTarget(state);
   const char* place = "the first record within the duration";
-  if (state.resetTo.kind == ResetPolicy::Kind::Earliest) place = "the start of its log";
-  // by_duration falls back to the end of the log.
-  if (state.resetTo.kind == ResetPolicy::Kind::Latest || offset == state.endAtReset) place = "the end of its log";
+  if (target == protocol::kEarliestTimestamp) place = "the start of its log";
+  if (target == protocol::kLatestTimestamp || offset == state.endAtReset) place = "the end of its log";
 
   // A first position, or a seek to either end, is routine. Replacing a position that the log has lost may skip records.
   if (!state.isOutOfRange) {
@@ -493,7 +572,7 @@ void Positions::dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch
   // the same reason, "latest" means that earlier end.
   state.isOutOfRange = true;
   subscriptions.requestReset(state, policy);
-  if (policy.kind == ResetPolicy::Kind::Latest)
+  if (policy.kind == ResetPolicy::Kind::Latest || policy.kind == ResetPolicy::Kind::Unset)
     applyReset({partition, state.incarnation}, {.offset = *end}, clock_.now());
 }
 

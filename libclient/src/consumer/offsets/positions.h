@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -15,6 +16,7 @@
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/lookup_context.h"
 #include "consumer/offsets/offset_commits.h"
+#include "consumer/offsets/start_commits.h"
 #include "consumer/offsets/topic_checks.h"
 #include "consumer/state/consumer_shared.h"
 #include "protocol/23_offset_for_leader_epoch.h"
@@ -31,6 +33,8 @@ class Positions {
  public:
   struct Settings {
     bool hasGroup = false;
+    bool isResetUnset = false;  ///< auto.offset.reset is not set
+    bool autoCommit = false;
     bool readCommitted = false;
     Duration requestTimeout = std::chrono::seconds(30);
     Duration retryBackoff = std::chrono::milliseconds(100);
@@ -53,11 +57,23 @@ class Positions {
 
   /// Queues an error for the next poll(), and suspends the partition. A seek before then cancels the error.
   void raise(PartitionState& state, Error error) KLAMM_REQUIRES(shared_.mutex);
+  /// Tells InitialPartitions how many partitions the topic has.
+  void notePartitionCount(const std::string& topic, const client::ClusterSnapshot& cluster)
+      KLAMM_REQUIRES(shared_.mutex);
+  /// Does so for each topic of the subscription.
+  void noteSubscribedTopics(const client::ClusterSnapshot& cluster) KLAMM_REQUIRES(shared_.mutex);
   /// Applies the topic id and the leader epoch.
   void noteMetadata(PartitionState& state, const client::ClusterSnapshot& cluster) KLAMM_REQUIRES(shared_.mutex);
   void startWithoutCommit(PartitionState& state) KLAMM_REQUIRES(shared_.mutex);
   void lookUpCommitted(TimePoint now);
-  void onCommittedOffsets(const std::vector<PendingPartition>& requested, Result<OffsetMap> offsets);
+  /// With `listsAll`, asks for all the group's offsets, and not only for those of `requested`.
+  void startLookup(std::vector<PendingPartition> requested, bool listsAll, TimePoint now);
+  void onCommittedOffsets(const std::vector<PendingPartition>& requested, bool listsAll, Result<OffsetMap> offsets);
+  /// Tells InitialPartitions what the commits say about the topics of `requested`.
+  void readNotes(const std::vector<PendingPartition>& requested, const OffsetMap& committed)
+      KLAMM_REQUIRES(shared_.mutex);
+  /// Returns the timestamp for the partition's next ListOffsets.
+  [[nodiscard]] std::int64_t resetTarget(const PartitionState& state) const KLAMM_REQUIRES(shared_.mutex);
   void reset(const client::ClusterSnapshot& cluster, TimePoint now);
   void onResetResponse(const std::vector<PendingPartition>& requested, Result<protocol::ListOffsetsResponse> response);
   void applyReset(const PendingPartition& pending, const FoundOffset& found, TimePoint now)
@@ -74,7 +90,7 @@ class Positions {
   /// Logs the cause, unless there is none.
   void retryLater(const std::vector<PendingPartition>& requested, const Error& cause, TimePoint now)
       KLAMM_REQUIRES(shared_.mutex);
-  void logReset(const PartitionState& state, std::int64_t offset) const;
+  void logReset(const PartitionState& state, std::int64_t offset) const KLAMM_REQUIRES(shared_.mutex);
   [[nodiscard]] bool canValidate(client::NodeId node) const;
   [[nodiscard]] std::int32_t leaderEpoch(const TopicPartition& partition) const;
 
@@ -89,6 +105,7 @@ class Positions {
   std::function<void()> changed_;
   TopicChecks topicChecks_;
   EpochChecks epochChecks_;
+  std::optional<StartCommits> startCommits_;
   Lifetime lifetime_;
 };
 

@@ -143,7 +143,10 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
   problems.add(checkProtocol(config, settings.group, own));
   problems.add(checkGroup(config, settings));
   if (settings.group.protocol == GroupProtocol::Classic) problems.take(assignorsOf(config, own), settings.assignors);
-  problems.take(ResetPolicy::parse(config.get(key::autoOffsetReset, kConsumer)), settings.reset);
+  if (config.has(key::autoOffsetReset.name))
+    problems.take(ResetPolicy::parse(config.get(key::autoOffsetReset, kConsumer)), settings.reset);
+  else
+    settings.reset.kind = ResetPolicy::Kind::Unset;
 
   settings.fetch.minBytes = config.get(key::fetchMinBytes, kConsumer);
   settings.fetch.maxBytes = config.get(key::fetchMaxBytes, kConsumer);

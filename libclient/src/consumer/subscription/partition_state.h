@@ -88,7 +88,7 @@ struct PartitionState {
   std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
   TimePoint adaptedAt = {};     ///< when a response last decided grownLimit
   ResetPolicy resetTo = {};
-  /// Where by_duration starts if no record is recent enough. It is looked up first, so that no new record is skipped.
+  /// The end of the log, for a reset that needs it besides another offset; see needsEndFirst() in positions.cc.
   std::optional<std::int64_t> endAtReset = {};
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
@@ -98,7 +98,7 @@ struct PartitionState {
   bool isRevoked = false;     ///< the application is giving it up, and must get no more of its records
   bool isOutOfRange = false;  ///< the pending reset replaces a position that the log no longer has
   bool wasReset = false;      ///< a reset has moved the position, and no loop has committed it since
-  bool isHeld = false;        ///< nothing is fetched until a loop has committed that position
+  bool isHeld = false;        ///< nothing is fetched until that position is committed
   std::int64_t highWatermark = -1;
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;

@@ -11,7 +11,16 @@ namespace klamm::consumer {
 
 /// Threading: value type.
 struct ResetPolicy {
-  enum class Kind : std::uint8_t { None, Earliest, Latest, ByDuration };
+  enum class Kind : std::uint8_t {
+    None,
+    Earliest,
+    Latest,
+    ByDuration,
+    /// auto.offset.reset is not set. A position that is out of range moves to the nearest offset of the log. A
+    /// partition without a commit starts at its beginning if it is new (see InitialPartitions), and otherwise at its
+    /// end.
+    Unset,
+  };
   Kind kind = Kind::Latest;
   Millis ago = {};  ///< for ByDuration: start at the first record no older than this
 

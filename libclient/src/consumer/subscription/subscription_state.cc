@@ -93,6 +93,7 @@ Status SubscriptionState::subscribePattern(const std::string& regex) {
   pattern_ = regex;
   matches_ = std::move(matches);
   type_ = SubscriptionType::Pattern;
+  initialPartitions_.setHasAllMatches(false);
   topics_.clear();
   ++topicsVersion_;
   isNew_ = true;
@@ -104,6 +105,7 @@ Status SubscriptionState::subscribeOnBroker(std::string regex) {
     return mixedSubscriptionError("subscribe");
   type_ = SubscriptionType::BrokerPattern;
   brokerPattern_ = std::move(regex);
+  initialPartitions_.setHasAllMatches(false);
   return {};
 }
 
@@ -122,6 +124,7 @@ void SubscriptionState::unsubscribe() {
   pattern_.clear();
   matches_ = nullptr;
   brokerPattern_.clear();
+  initialPartitions_.setHasAllMatches(false);
   partitions_.clear();
   revoked_.clear();
 }
@@ -482,9 +485,9 @@ void SubscriptionState::holdResets(bool holds) {
   }
 }
 
-void SubscriptionState::noteReset(PartitionState& state) noexcept {
+void SubscriptionState::noteReset(PartitionState& state, bool holds) noexcept {
   state.wasReset = true;
-  state.isHeld = holdsResets_;
+  state.isHeld = holds || holdsResets_;
   hasNewHold_ = holdsResets_;
 }
 

@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "consumer/subscription/assigned_partitions.h"
+#include "consumer/subscription/initial_partitions.h"
 #include "consumer/subscription/partition_state.h"
 #include "consumer/subscription/reset_policy.h"
 #include "consumer/subscription/topic_pattern.h"
@@ -98,6 +99,8 @@ class SubscriptionState {
   /// Returns auto.offset.reset, unless alwaysResetToEarliest() has replaced it for the partition's topic.
   [[nodiscard]] ResetPolicy defaultReset(const PartitionState& state) const noexcept;
   void alwaysResetToEarliest(const std::string& topic) { resetToEarliest_.insert(topic); }
+  /// Has counts only if auto.offset.reset is not set.
+  [[nodiscard]] InitialPartitions& initialPartitions() noexcept { return initialPartitions_; }
   /// Requests the reset of a partition without a committed offset. Returns false if auto.offset.reset is none. Call
   /// topicChanged() afterwards.
   [[nodiscard]] bool requestInitialReset(PartitionState& state);
@@ -131,11 +134,11 @@ class SubscriptionState {
   /// Records that the application has consumed everything before `next`.
   static void onConsumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
 
-  // For consumeTransformProduce() and ParallelConsumer. They commit what a reset chose before they read on, because the
-  // next owner would otherwise reset again, and might skip records.
+  // For consumeTransformProduce(), ParallelConsumer and StartCommits. They commit what a reset chose before they read
+  // on, because the next owner would otherwise reset again, and might skip records.
   void holdResets(bool holds);
-  /// Notes that a reset has just set the position.
-  void noteReset(PartitionState& state) noexcept;
+  /// Notes that a reset has just set the position. With `holds`, the partition is held even without holdResets().
+  void noteReset(PartitionState& state, bool holds) noexcept;
   /// Returns true once after a partition has become held.
   [[nodiscard]] bool takeNewHold() noexcept { return std::exchange(hasNewHold_, false); }
   /// Returns the positions of the held partitions.
@@ -178,6 +181,7 @@ class SubscriptionState {
   AssignedPartitions::States revoked_;
   ResetPolicy defaultReset_;
   std::set<std::string> resetToEarliest_;
+  InitialPartitions initialPartitions_;
   std::optional<std::int32_t> fetchLimit_;
   bool holdsResets_ = false;
   bool hasNewHold_ = false;

@@ -13,6 +13,7 @@
 
 #include <utility>
 
+#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "client/network/node_versions.h"
 #include "protocol/22_init_producer_id.h"
@@ -143,7 +144,9 @@ struct CoordinatorRequest {
       entry.partitionIndex = partition.partition;
       entry.committedOffset = offset.offset;
       entry.committedLeaderEpoch = offset.leaderEpoch.value_or(-1);
-      entry.committedMetadata = offset.metadata;
+      const auto count = group.initialPartitionCounts.find(partition.topic);
+      entry.committedMetadata = client::commitMetadata(
+          offset, count == group.initialPartitionCounts.end() ? std::nullopt : std::optional(count->second));
     }
 
     selectProtocol();
