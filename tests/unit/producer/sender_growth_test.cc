@@ -9,9 +9,6 @@
 namespace klamm::producer {
 namespace {
 
-using ::testing::Contains;
-using ::testing::HasSubstr;
-
 /// Records have 1,000 bytes, so that 16 fit in batch.size.
 class Growth : public SenderHarness {
  protected:
@@ -97,6 +94,13 @@ class Growth : public SenderHarness {
       takeProduceRequest().fail(error);
       advance(2s);
     }
+  }
+  /// Expects that the next request has only the record with this number, under sequence 1.
+  TakenRequest takeProbe(int number) {
+    TakenRequest taken = takeProduceRequest();
+    EXPECT_EQ(onlyBatchOf(taken).values, std::vector{valueOf(number)});
+    EXPECT_EQ(onlyBatchOf(taken).sequence, 1);
+    return taken;
   }
   /// Returns the largest batch of a new backlog, once every size that failed is forgotten.
   int largestBatchLater() {
@@ -260,15 +264,17 @@ TEST_F(Growth, ALaterAcknowledgementDoesNotProveThatABatchIsStored) {
   advance(200ms);
   takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   advance(1s);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);  // its probe
   respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
 }
 
-TEST_F(Growth, ABatchThatMayBeStoredIsRetriedUnchangedAndGetsItsOffsets) {
+TEST_F(Growth, ABatchThatItsProbeFindsStoredIsRetriedUnchangedAndGetsItsOffsets) {
   open();
   sendApart({40});
   lose(2, ErrorCode::RequestTimedOut);
   lose(3, ErrorCode::NetworkException);
+  respondWithError(takeProbe(0), ErrorCode::OutOfOrderSequenceNumber);
   TakenRequest again = takeProduceRequest();
   EXPECT_EQ(onlyBatchOf(again).values.size(), 40U);
   EXPECT_EQ(onlyBatchOf(again).sequence, 1);
@@ -292,14 +298,66 @@ TEST_F(Growth, LaterBatchesReturnToBatchSizeAfterATimeoutOrTwoDisconnects) {
   EXPECT_EQ(nextBatchAfter(2, ErrorCode::NetworkException), 16U);
 }
 
-TEST_F(Growth, ARejectionIsDefiniteAfterALostResponse) {
+TEST_F(Growth, OneDisconnectChangesNoBatch) {
+  open();
+  sendApart({40});
+  lose(1, ErrorCode::NetworkException);
+  EXPECT_EQ(serve(), std::vector{40});
+}
+
+TEST_F(Growth, ABatchWhoseProbeIsStoredFollowsInPartsUnderItsSequences) {
+  settings.compression.type = compress::CompressionType::Lz4;
+  open();
+  sendApart({60});
+  respondWithError(takeProduceRequest(), ErrorCode::NotLeaderOrFollower);
+  advance(200ms);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
+  respondWithSuccess(takeProbe(0), 1);
+  EXPECT_EQ(results, std::vector{valueOf(0) + "@1"});
+  TakenRequest part = takeProduceRequest();
+  const SentBatch batch = onlyBatchOf(part);
+  EXPECT_EQ(batch.sequence, 2);
+  EXPECT_EQ(batch.epoch, 0);
+  respondWithSuccess(std::move(part), 2);
+  stored = 1 + static_cast<int>(batch.values.size());
+  serve();
+  ASSERT_EQ(results.size(), 60U);
+  EXPECT_EQ(results.back(), valueOf(59) + "@60");
+}
+
+TEST_F(Growth, AStoredBatchThatNoLongerFitsItsTopicFailsInsteadOfBeingStoredTwice) {
   open();
   sendApart({40});
   lose(1, ErrorCode::NetworkException);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
-  EXPECT_EQ(serve(), (std::vector{16, 16, 8}));
-  EXPECT_EQ(results.back(), valueOf(39) + "@40");
+  respondWithError(takeProbe(0), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
+  EXPECT_EQ(resultsEndingIn("!MESSAGE_TOO_LARGE"), 40);
+  EXPECT_TRUE(serve().empty());
+}
+
+/// The next leader may lack the batch.
+TEST_F(Growth, ABatchThatWasFoundStoredIsProbedAgainIfItGetsNoResponse) {
+  open();
+  sendApart({40});
+  lose(1, ErrorCode::RequestTimedOut);
+  respondWithError(takeProbe(0), ErrorCode::OutOfOrderSequenceNumber);
+  lose(1, ErrorCode::RequestTimedOut);
+  EXPECT_EQ(serve(), (std::vector{1, 16, 16, 7}));
+}
+
+/// The broker remembers five batches, and a slow link may still deliver the four that have timed out.
+TEST_F(Growth, PartsLeaveRoomInTheBrokersMemoryForLateBatches) {
+  open();
+  respondWithSuccess(sendAll(60));
+  sendApart({60, 20, 20, 20, 20});
+  std::vector<TakenRequest> lost;
+  while (pendingRequestCount() > 0) lost.push_back(takeProduceRequest());
+  ASSERT_EQ(lost.size(), 5U);
+  for (TakenRequest& request : lost) request.fail(ErrorCode::RequestTimedOut);
+  advance(2s);
+  respondWithSuccess(takeProduceRequest());
+  EXPECT_EQ(pendingRequestCount(), 1U);
 }
 
 TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
@@ -309,58 +367,43 @@ TEST_F(Growth, ABadRecordInTheFirstPartFailsNoOtherPart) {
   advance(200ms);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
   respondWithError(takeProduceRequest(), ErrorCode::MessageTooLarge);
-  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
+  respondWithSuccess(takeProbe(0), 1);
+  stored = 1;
   serve();
   EXPECT_EQ(resultsEndingIn("!MESSAGE_TOO_LARGE"), 1);
   EXPECT_EQ(stored, 25);
+  EXPECT_EQ(results.size(), 26U);
 }
 
-TEST_F(Growth, NothingGrowsForADayAfterTheBrokerHasRefusedABatchToTheEnd) {
-  settings.retries = 3;
+TEST_F(Growth, WithoutIdempotenceABatchThatTimedOutIsSplitAtOnce) {
+  turnOffIdempotence();
   open();
   sendApart({40});
-  lose(4, ErrorCode::NetworkException);
-  EXPECT_EQ(resultsEndingIn("!NETWORK_EXCEPTION"), 40);
-  EXPECT_EQ(largestBatchLater(), 16);
-  EXPECT_THAT(warnings, Contains(HasSubstr("set max.request.size")));
+  lose(1, ErrorCode::RequestTimedOut);
+  EXPECT_EQ(serve(), (std::vector{16, 16, 8}));
+}
 
-  advance(std::chrono::hours(24));
+TEST_F(Growth, BatchesGrowAgainAfterTheBrokerHasClosedTheirConnection) {
+  open();
+  sendApart({40});
+  lose(2, ErrorCode::NetworkException);
+  EXPECT_EQ(serve(), (std::vector{1, 16, 16, 7}));
   EXPECT_EQ(largestBatchLater(), 990);
 }
 
-TEST_F(Growth, RequestsThatShareAClosedConnectionCauseOneWarning) {
-  open(2);
-  respondWithSuccess(sendAll(60));
-  sendApart({30}, 0);
-  sendApart({30}, 1);
-  for (int attempt = 0; attempt < 2; ++attempt) {
-    ASSERT_EQ(pendingRequestCount(), 2U);
-    TakenRequest first = takeProduceRequest();
-    TakenRequest second = takeProduceRequest();
-    first.fail(ErrorCode::NetworkException);
-    clock.advance(500ms);  // the retries must not share a request
-    second.fail(ErrorCode::NetworkException);
-    advance(2s);
-  }
-  EXPECT_THAT(warnings, Contains(HasSubstr("set max.request.size")).Times(1));
-}
-
-TEST_F(Growth, BatchesGrowAgainAfterTimeoutsHaveClosedTheirConnection) {
+TEST_F(Growth, ATimeoutSplitsAllGrownBatchesOfItsConnectionAndLaterOnesGrowAgain) {
   turnOffIdempotence();
-  settings.retries = 3;
   open(2);
   respondWithSuccess(sendAll(60));
   sendApart({30}, 0);
   sendApart({30}, 1);
-  for (int attempt = 0; attempt < 4; ++attempt) {
-    ASSERT_EQ(pendingRequestCount(), 2U);
-    TakenRequest first = takeProduceRequest();
-    TakenRequest second = takeProduceRequest();
-    first.fail(ErrorCode::RequestTimedOut);
-    clock.advance(500ms);  // the retries must not share a request
-    second.fail(ErrorCode::NetworkException);
-    advance(2s);
-  }
+  TakenRequest first = takeProduceRequest();
+  TakenRequest second = takeProduceRequest();
+  first.fail(ErrorCode::RequestTimedOut);
+  clock.advance(500ms);  // the retries must not share a request
+  second.fail(ErrorCode::NetworkException);
+  advance(2s);
+  EXPECT_EQ(acknowledgePending(), std::vector(4, 15));
   EXPECT_EQ(results.size(), 120U);
   EXPECT_EQ(largestBatchLater(), 990);
 }
@@ -401,6 +444,7 @@ TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedUnsplitSoThatItCanGetANewSequence
   old.fail(ErrorCode::RequestTimedOut);
   grown.fail(ErrorCode::NetworkException);
   advance(200ms);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);  // its probe
   respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);
   stored = 77;
   advance(1s);

@@ -495,6 +495,20 @@ TEST_F(Transactions, CommitsAGrownBatchThatTimedOut) {
   takeProduceRequest().fail(ErrorCode::RequestTimedOut);
   EXPECT_EQ(call(Call::Commit), kPending);
   advance(200ms);
+  for (const char* part : {"7/5/1", "7/5/2", "7/5/18", "7/5/34"}) EXPECT_EQ(respondToProduce(), part);
+  EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
+}
+
+TEST_F(Transactions, CommitsAGrownBatchThatWasStoredAlthoughItTimedOut) {
+  settings.adaptsBatchSize = true;
+  open(2);
+  produce();
+  for (int i = 0; i < 40; ++i) append(std::string(1000, 'x'));
+  sender->drive();
+  takeProduceRequest().fail(ErrorCode::RequestTimedOut);
+  EXPECT_EQ(call(Call::Commit), kPending);
+  advance(200ms);
+  respondWithError(takeProduceRequest(), ErrorCode::OutOfOrderSequenceNumber);  // its probe
   EXPECT_EQ(respondToProduce(), "7/5/1");
   EXPECT_THAT(respondToEnd(), HasSubstr("commit"));
 }

@@ -80,11 +80,19 @@ inline constexpr auto kBatchStates = [] {
                                     {S::Done, "Done", {}}});
 }();
 
+/// One record that is sent in place of its batch, under the batch's first sequence. The response shows whether the
+/// broker has the batch; see BatchSplitter. Threading: as for its batch.
+struct Probe {
+  std::int32_t index = 0;  ///< of the record. The broker has refused those before it.
+  Error refusal = {};      ///< why it refused them
+  BufferChain encoded = {};
+};
+
 /// Only an Open batch accepts records.
 ///
 /// Threading: the queue's lock guards a batch until it is drained. After that, the sender's lock guards `callbacks` and
-/// the sequence fields. `builder` and `encoded` belong to the thread that drives the sender. Any thread may read the
-/// state.
+/// the sequence fields. `builder` and the encoded bytes belong to the thread that drives the sender. Any thread may
+/// read the state.
 struct Batch {
  private:
   std::atomic<BatchState> state_ = BatchState::Open;  // first, to share a cache line with what an append needs
@@ -114,8 +122,11 @@ struct Batch {
   std::uint64_t sequencedIndex = 0;  ///< among the partition's sequenced batches
   ProducerIdentity encodedIdentity = {};
   std::int32_t encodedSequence = record::kNoSequence;
-  bool maybeWritten = false;     ///< an earlier attempt of this sequence may have been stored
-  std::int32_t disconnects = 0;  ///< consecutive attempts of this grown batch at which the connection was closed
+  bool maybeWritten = false;          ///< an earlier attempt of this sequence may have been stored
+  std::int32_t disconnects = 0;       ///< consecutive attempts of this grown batch at which the connection was closed
+  bool mayBeTooLarge = false;         ///< it is grown, and has timed out or lost its connection repeatedly
+  std::unique_ptr<Probe> probe = {};  ///< if set, attempts send only this
+  bool isFoundStored = false;         ///< a probe has just shown that, so this attempt only fetches the acknowledgement
   ScopedCount awaitsCompression = {};
   std::int32_t attempts = 0;
   std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
@@ -132,6 +143,10 @@ struct Batch {
   /// Also works for an open batch. Does not touch a drained batch's builder, which another thread may be encoding.
   [[nodiscard]] std::int32_t recordCount() const noexcept { return count != 0 ? count : builder.count(); }
   [[nodiscard]] bool hasSequence() const noexcept { return baseSequence != record::kNoSequence; }
+  /// Returns what an attempt adds to its request. For a probe, that is an estimate.
+  [[nodiscard]] std::size_t attemptSize() const noexcept {
+    return probe ? size / static_cast<std::size_t>(count) : size;
+  }
   [[nodiscard]] bool inRetry() const noexcept { return attempts > 0; }
   [[nodiscard]] std::int32_t lastSequence() const noexcept {
     return record::incrementSequence(baseSequence, count - 1);

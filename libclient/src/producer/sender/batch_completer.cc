@@ -73,8 +73,11 @@ void BatchCompleter::noteAccepted(const Batch& batch) {
   batch.queue.topic.limit.onAccepted(batch.plainSize, state.acknowledgedAt);
 }
 
-void BatchCompleter::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime,
-                             SenderActions& actions) {
+void BatchCompleter::succeed(Batch& batch, const PartitionResponse& response, SenderActions& actions) {
+  // DUPLICATE_SEQUENCE_NUMBER comes without an offset. An offset from a faulty broker also counts as unknown if the
+  // offsets of the later records would overflow.
+  const bool isUnknown = response.errorCode != ErrorCode::None || response.baseOffset > INT64_MAX - batch.count;
+  const std::int64_t baseOffset = isUnknown ? -1 : response.baseOffset;
   if (!stalls_.isEmpty()) stalls_.succeed(subjectOf(batch.queue), clock_.now());
 
   if (settings_.idempotent) {
@@ -92,7 +95,7 @@ void BatchCompleter::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t
                 .generation = batch.generation,
                 .order = batch.order,
                 .baseOffset = baseOffset,
-                .logAppendTime = logAppendTime};
+                .logAppendTime = response.logAppendTimeMs};
 }
 
 void BatchCompleter::releaseHeld(SenderActions& actions) {

@@ -10,8 +10,11 @@
 #include "producer/sender/idempotent_state.h"
 #include "producer/sender/sender_state.h"
 #include "producer/transaction/transaction_driver.h"
+#include "protocol/00_produce.h"
 
 namespace klamm::producer {
+
+using PartitionResponse = protocol::ProduceResponse::PartitionProduceResponse;
 
 /// Returns true if the partition has had an election since the batch was sent. Its retry needs no backoff (KIP-951).
 [[nodiscard]] bool hasNewerLeader(const Batch& batch) noexcept;
@@ -26,7 +29,7 @@ class BatchCompleter {
   /// Records what an acknowledgement shows about the topic's size limit, and that the broker knows the producer.
   void noteAccepted(const Batch& batch);
   /// Ends the batch. Holds its callbacks back while an earlier batch of its partition has no result.
-  void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, SenderActions& actions);
+  void succeed(Batch& batch, const PartitionResponse& response, SenderActions& actions);
   /// Moves the held callbacks that need not wait any longer to `actions`.
   void releaseHeld(SenderActions& actions);
   /// Takes the callbacks of one held batch, whatever it waits for. Allocates nothing.

@@ -6,7 +6,8 @@
 // first shows as a rejection, the second as a closed connection, and the third as a timeout.
 //
 // Invariants:
-// - A lost response never causes a split. The broker may have the batch, and would not take its parts for duplicates.
+// - A batch that may be stored is split only after a probe has shown that it is not. The broker would reject its parts
+//   as out of order, and they would be stored again under a new epoch.
 // - No later batch may be stored before the parts of a rejected one. Where sequences cannot ensure that, the partition
 //   is muted: it sends nothing until the response.
 
@@ -16,6 +17,7 @@
 #include <new>
 #include <utility>
 
+#include "client/errors/reaction.h"
 #include "producer/sender/split.h"
 
 namespace klamm::producer {
@@ -26,9 +28,6 @@ constexpr std::chrono::seconds kSurelyRemembered{10};
 /// Apache Kafka measures that pause from the last batch's timestamp, and allows a day by default. This limit must
 /// exceed the time that records wait in the buffer, or a backlog would slow itself down.
 constexpr Millis kRecentTimestamp = std::chrono::hours(1);
-/// How long no batch grows after one has failed at a broker's request limit. The limit may be raised meanwhile, or the
-/// connections may have been closed for another reason.
-constexpr std::chrono::hours kNoGrowthAfterRefusal{24};
 
 bool isRecent(std::int64_t timestamp, const Clock& clock) noexcept {
   return timestamp >= clock.wallMillis() - kRecentTimestamp.count();
@@ -44,16 +43,29 @@ bool mayBeForgotten(const Batch& batch, TimePoint now, const Clock& clock) noexc
          std::ranges::any_of(state.sequences.inFlight, isOld);
 }
 
-bool hasGrownBatch(const DrainedRequest& request) noexcept {
-  return std::ranges::any_of(request.batches, [](const auto& batch) { return batch->isGrown; });
+bool sendsGrown(const std::unique_ptr<Batch>& batch) noexcept { return batch->isGrown && !batch->probe; }
+
+bool hasGrownBatch(const DrainedRequest& request) noexcept { return std::ranges::any_of(request.batches, sendsGrown); }
+
+/// Returns true if the broker will never take the record that has caused this error.
+bool refusesRecord(ErrorCode error) noexcept {
+  return error == ErrorCode::MessageTooLarge || error == ErrorCode::RecordListTooLarge ||
+         error == ErrorCode::InvalidRecord || error == ErrorCode::InvalidTimestamp;
 }
+
+/// Returns true if the broker may have the batch under its sequence. Without idempotence, a retry repeats it anyway.
+bool needsProbe(const Batch& batch) noexcept { return batch.maybeWritten && !batch.encoded.empty(); }
 
 }  // namespace
 
-/// The advice does not say which size failed, because the other requests on the connection fail with the large one.
-const char* adviceFor(const LargeRequestFailure& failure) noexcept {
-  if (failure.isTimeout) return "if the link is too slow for large batches, set batch.size=16384";
-  return "if the broker refuses large requests, set max.request.size below its socket.request.max.bytes";
+/// A slow link may deliver a batch after its request has timed out. Only the whole batch gets the acknowledgement, and
+/// would time out again. But it has crossed the link once, so its age is enough time to do that again.
+Duration extraTimeFor(const DrainedRequest& request) noexcept {
+  Duration extra = Duration::zero();
+  for (const auto& batch : request.batches) {
+    if (batch->isFoundStored && batch->mayBeTooLarge) extra = std::max(extra, request.sentAt - batch->createdAt);
+  }
+  return extra;
 }
 
 BatchSplitter::BatchSplitter(RecordAccumulator& accumulator, IdempotentState& idempotence, BatchCompleter& completer,
@@ -133,45 +145,22 @@ void BatchSplitter::learnFromLoss(DrainedRequest& request, bool isTimeout, TimeP
   // disconnects would make a slow link look like a request limit.
   if (isTimeout) node.timedOutAt = now;
   const bool isDisconnect = request.sentAt > node.timedOutAt;
-  std::int32_t disconnects = 0;
+  bool mayBeTooLarge = isTimeout;
   for (const auto& batch : request.batches) {
     // Only consecutive disconnects count, and only if smaller batches would be possible.
-    batch->disconnects = batch->isGrown && isDisconnect ? batch->disconnects + 1 : 0;
-    disconnects = std::max(disconnects, batch->disconnects);
+    batch->disconnects = sendsGrown(batch) && isDisconnect ? batch->disconnects + 1 : 0;
+    // One disconnect may be a restart of the broker. If the same batch meets another, its size is the likely cause.
+    const bool isRepeated = batch->disconnects >= ProducerSettings::kDisconnectsBeforeShrinking;
+    if (batch->isGrown && (isRepeated || !isDisconnect)) batch->mayBeTooLarge = true;
+    mayBeTooLarge = mayBeTooLarge || isRepeated;
   }
 
-  // One disconnect may be a restart of the broker. If the same batch meets another, its size is the likely cause.
-  const bool mayBeTooLarge = isTimeout || disconnects >= ProducerSettings::kDisconnectsBeforeShrinking;
   if (mayBeTooLarge) {
     node.limit.resetGrowth();
     node.largestDelivered = 0;
   }
-
   // Without a grown batch, the request was no larger than Java's would be, so growth is not to blame.
-  if (!hasGrownBatch(request)) return;
-  node.limit.onLost(request.bytes(), now);
-  if (mayBeTooLarge) noteLargeRequestFailure(node, {.at = now, .isTimeout = isTimeout});
-}
-
-/// Records the failure, and logs advice. Expired records carry it too, but a short program may end before that.
-void BatchSplitter::noteLargeRequestFailure(BrokerState& node, const LargeRequestFailure& failure) const {
-  const LargeRequestFailure last = std::exchange(node.largeRequestFailure, failure);
-  // Otherwise each request on the connection, and each retry, would log the same line.
-  if (last.isTimeout == failure.isTimeout && last.at > failure.at - RequestLimit::kForgetAfter) return;
-
-  if (failure.isTimeout) {
-    log_.info("broker {} did not respond in time; {}", node.id, adviceFor(failure));
-  } else {
-    log_.warn("broker {} closed the connection twice; {}. If this makes records fail, batches stay small for a day",
-              node.id, adviceFor(failure));
-  }
-}
-
-/// A link that is still slow cannot prove large sizes again. But a broker with a request limit responds promptly up to
-/// that limit, so each larger request would fail another batch. The other brokers probably have the same limit.
-void BatchSplitter::onUndelivered(const Batch& batch) noexcept {
-  if (batch.disconnects >= ProducerSettings::kDisconnectsBeforeShrinking)
-    growsAgainAt_ = clock_.now() + kNoGrowthAfterRefusal;
+  if (hasGrownBatch(request)) node.limit.onLost(request.bytes(), now);
 }
 
 std::size_t BatchSplitter::allowedSize(const Topic& topic, const BrokerState& node) const noexcept {
@@ -181,16 +170,20 @@ std::size_t BatchSplitter::allowedSize(const Topic& topic, const BrokerState& no
   // Otherwise the limits only restrict growth, and never make a batch smaller than batch.size. The broker's limit is in
   // bytes on the wire, which ungrownSize() converts to bytes before compression.
   const std::size_t ungrown = topic.ungrownSize(settings_.batchSize);
-  if (clock_.now() < growsAgainAt_) return ungrown;
   return std::max(std::min(topic.limit.allowed(), topic.ungrownSize(node.limit.allowed())), ungrown);
 }
 
 bool BatchSplitter::needsSplit(const Batch& first, const BrokerState& node) const noexcept {
-  // An encoded batch may have been sent and stored, so it must be retried unchanged.
-  return first.isGrown && first.encoded.empty() && first.plainSize > allowedSize(first.queue.topic, node);
+  // Other retries, as after a change of leader, go unchanged. That saves a copy, and the round trip of a probe.
+  const bool isCandidate = first.encoded.empty() || (first.mayBeTooLarge && !first.probe && !first.isFoundStored);
+  return first.isGrown && isCandidate && first.plainSize > allowedSize(first.queue.topic, node);
 }
 
 void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const BrokerState& node) {
+  if (needsProbe(first)) {
+    startProbe(first);
+    return;
+  }
   if (split(first, allowedSize(queue.topic, node)) == 0) return;
 
   // The parts now follow the original in the queue.
@@ -198,6 +191,68 @@ void BatchSplitter::splitFirst(BatchQueue& queue, Batch& first, const BrokerStat
   const SpinGuard guard(queue.lock);
   original = std::move(queue.batches.front());
   queue.batches.pop_front();
+  accumulator_.markChanged(queue);
+}
+
+void BatchSplitter::startProbe(Batch& batch) const {
+  log_.info("{}-{}: a batch of {} bytes may be too large, and may be stored; sending its first record to find out",
+            batch.queue.topic.name, batch.queue.partition, batch.size);
+  batch.probe = std::make_unique<Probe>();
+}
+
+bool BatchSplitter::settleProbe(std::unique_ptr<Batch>& batch, const PartitionResponse& response, const Error& error,
+                                SenderActions& actions) {
+  if (!batch->probe) return false;
+  if (client::reactionTo(protocol::ApiKey::Produce, error.code()) == client::Reaction::Accept) {
+    onProbeStored(batch, response, actions);
+    return true;
+  }
+
+  if (error.code() == ErrorCode::OutOfOrderSequenceNumber) {
+    // That is no acknowledgement: it has no offset, and the followers may still lack the batch. The cause may also be a
+    // gap before the batch, which the batch's own response then shows.
+    batch->probe.reset();
+    batch->isFoundStored = true;
+  } else if (refusesRecord(error.code()) && batch->probe->index + 1 < batch->count) {
+    // Otherwise one bad record would fail all of a grown batch.
+    ++batch->probe->index;
+    batch->probe->refusal = error;
+  } else {
+    return false;  // the batch fails, or repeats its probe
+  }
+  completer_.requeue(std::move(batch));
+  return true;
+}
+
+void BatchSplitter::onProbeStored(std::unique_ptr<Batch>& batch, const PartitionResponse& response,
+                                  SenderActions& actions) {
+  BatchQueue& queue = batch->queue;
+  const std::int32_t probeRecord = batch->order.firstRecord + batch->probe->index;
+  const Error refusal = batch->probe->refusal ? completer_.describe(*batch, batch->probe->refusal) : Error();
+  // The parts start over at batch.size, or below if the topic has rejected that.
+  const std::size_t limit = std::min(queue.topic.ungrownSize(settings_.batchSize), queue.topic.limit.ceiling());
+  batch->maybeWritten = false;
+  if (split(*batch, limit) == 0) {  // out of memory; the broker will acknowledge the probe again
+    batch->maybeWritten = true;
+    completer_.retry(std::move(batch), Error(ErrorCode::NetworkException, "out of memory while splitting"), actions);
+    return;
+  }
+  batch.reset();
+
+  // The parts are first in the queue. Those before the probe's have the refused records. Their failure leaves a gap in
+  // the sequences, so the later parts then get new ones.
+  const SpinGuard guard(queue.lock);
+  for (bool isProbe = false; !isProbe; queue.batches.pop_front()) {
+    Batch& part = *queue.batches.front();
+    isProbe = part.order.firstRecord == probeRecord;
+    if (isProbe) {
+      part.encodedIdentity = part.identity;
+      part.encodedSequence = part.baseSequence;
+      completer_.succeed(part, response, actions);
+    } else {
+      completer_.failBatch(part, refusal, /*maybeWritten=*/false, actions);
+    }
+  }
   accumulator_.markChanged(queue);
 }
 
@@ -209,7 +264,7 @@ bool BatchSplitter::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error
   // One invalid record fails its entire batch, which must not cost more records than batch.size would.
   const bool isInvalid = batch->isGrown && (error == ErrorCode::InvalidRecord || error == ErrorCode::InvalidTimestamp ||
                                             error == ErrorCode::CorruptMessage);
-  if ((!isTooLarge && !isInvalid) || batch->count < 2) return false;
+  if ((!isTooLarge && !isInvalid) || batch->count < 2 || batch->probe) return false;
 
   // Choose the size of the parts, and remember the topic's limit for later batches.
   BatchQueue& queue = batch->queue;
@@ -218,6 +273,14 @@ bool BatchSplitter::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error
   if (isTooLarge && settings_.growsBatches() && (batch->isGrown || batch->plainSize <= settings_.batchSize)) {
     queue.topic.limit.onRejected(batch->plainSize, clock_.now());
     limit = queue.topic.limit.allowed();
+  }
+
+  // The broker checks the size before it looks for a duplicate, so an earlier attempt may be stored all the same.
+  if (batch->isFoundStored) return false;
+  if (needsProbe(*batch)) {
+    startProbe(*batch);
+    completer_.requeue(std::move(batch));
+    return true;
   }
 
   const std::size_t parts = split(*batch, limit);

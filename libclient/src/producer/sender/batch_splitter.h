@@ -10,17 +10,20 @@
 
 namespace klamm::producer {
 
-/// Returns the setting that would have avoided the failure, if the size of the request was its cause.
-[[nodiscard]] const char* adviceFor(const LargeRequestFailure& failure) noexcept;
+/// Returns how much longer than request.timeout.ms the request may take. That is zero unless it has a batch that a
+/// probe has found stored.
+[[nodiscard]] Duration extraTimeFor(const DrainedRequest& request) noexcept;
 
 /// Decides when to split a batch, and when nothing may follow it.
 ///
-/// A batch is split only if it was never sent, or if the broker has rejected it. One that got no response is retried
-/// unchanged, even if the link can no longer carry it: a broker recognizes a duplicate only by its exact
-/// first and last sequence.
+/// A broker recognizes a duplicate only by its exact first and last sequence. So an idempotent batch that may be stored
+/// cannot simply be split. If it must get smaller, its first record goes ahead as a probe, under the same sequence:
 ///
-/// A rejection counts as definite, as in Kafka's producer. If an earlier attempt was stored, and the topic's limit was
-/// lowered since, the parts are written again.
+///     probe --stored--------> the batch was not, and never can be: split it, and send the other records
+///           --out of order--> the batch is stored: send it unchanged, and the broker acknowledges the duplicate
+///           --refused-------> that record is too large or invalid by itself: the next one is the probe
+///
+/// If the broker refuses the duplicate, the topic's limit was lowered, and the batch fails although it may be stored.
 /// Threading: guarded by the sender's lock.
 class BatchSplitter {
  public:
@@ -33,20 +36,22 @@ class BatchSplitter {
   void mutePartitions(const DrainedRequest& request) const noexcept;
   /// Tells the broker's RequestLimit how the request ended. `error` is that of the connection, if any.
   void learnLimit(DrainedRequest& request, ErrorCode error);
-  /// Records that a batch has run out of time or retries, although its broker can be reached.
-  void onUndelivered(const Batch& batch) noexcept;
-  /// Returns true if the batch was never sent, and has grown past what its topic and its broker allow.
+  /// Returns true if the batch exceeds what its topic and its broker allow, and was never sent or may be too large.
   [[nodiscard]] bool needsSplit(const Batch& first, const BrokerState& node) const noexcept;
-  /// Splits the queue's first batch to the size that its topic and its broker allow.
+  /// Splits the queue's first batch to the size that its topic and its broker allow, or gives it a probe.
   void splitFirst(BatchQueue& queue, Batch& first, const BrokerState& node);
-  /// Splits a rejected batch if smaller ones may be accepted. Returns true if it took the batch.
+  /// Acts on the response if it is for a probe, and says whether the batch is stored. Returns true if it did.
+  [[nodiscard]] bool settleProbe(std::unique_ptr<Batch>& batch, const PartitionResponse& response, const Error& error,
+                                 SenderActions& actions);
+  /// Splits a rejected batch, or gives it a probe, if smaller ones may be accepted. Returns true if it took the batch.
   [[nodiscard]] bool splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, SenderActions& actions);
 
  private:
   [[nodiscard]] bool mutesPartition(const Batch& batch, bool isSizeNewToBroker, TimePoint now) const noexcept;
   void learnFromResponse(DrainedRequest& request, TimePoint now) const noexcept;
   void learnFromLoss(DrainedRequest& request, bool isTimeout, TimePoint now) const;
-  void noteLargeRequestFailure(BrokerState& node, const LargeRequestFailure& failure) const;
+  void startProbe(Batch& batch) const;
+  void onProbeStored(std::unique_ptr<Batch>& batch, const PartitionResponse& response, SenderActions& actions);
   /// Returns the size before compression up to which a grown batch is sent without a split.
   [[nodiscard]] std::size_t allowedSize(const Topic& topic, const BrokerState& node) const noexcept;
   /// Queues the parts of `original`. Returns their number, or 0 if it cannot be split.
@@ -58,8 +63,6 @@ class BatchSplitter {
   BatchCompleter& completer_;
   const Clock& clock_;
   const Log& log_;
-
-  TimePoint growsAgainAt_ = TimePoint::min();
 };
 
 }  // namespace klamm::producer

@@ -83,14 +83,16 @@ bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch&
 
   // A Recalled batch may be left out of its request, or that request may have gone to a former leader. This batch would
   // then overtake it.
-  const Batch& previous = **std::prev(std::find(partition.inFlight.begin(), partition.inFlight.end(), &first));
-  if (previous.is(BatchState::Recalled)) return false;
+  const auto at = std::find(partition.inFlight.begin(), partition.inFlight.end(), &first);
+  if ((*std::prev(at))->is(BatchState::Recalled)) return false;
 
   // Storing this batch must not make the broker forget the oldest one, whose retry it would then reject as out of
   // order. max.in.flight.requests.per.connection does not ensure that, because the batches in between may be
-  // acknowledged.
+  // acknowledged. The batches after a part count too if they timed out, because a slow link may still deliver them.
   const std::uint64_t index = first.hasSequence() ? first.sequencedIndex : partition.sequencedBatches;
-  if (index - partition.inFlight.front()->sequencedIndex >= kBatchesRetained) return false;
+  const auto late = std::count_if(at, partition.inFlight.end(), [](const Batch* later) { return later->maybeWritten; });
+  if (index + static_cast<std::uint64_t>(late) - partition.inFlight.front()->sequencedIndex >= kBatchesRetained)
+    return false;
 
   // Send a partition's first batch alone. A broker accepts any sequence from a new producer, so it could reject the
   // first batch and still accept the second. Transactions change the epoch often, so one acknowledgement for the id is
@@ -329,6 +331,8 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     batch->identity = identity_;
     batch->baseSequence = partition.next;
     batch->maybeWritten = false;
+    batch->probe.reset();
+    batch->isFoundStored = false;
     batch->sequencedIndex = partition.sequencedBatches++;
     partition.next = record::incrementSequence(partition.next, batch->count);
   }

@@ -7,19 +7,31 @@
 
 #include <map>
 
+#include "producer/sender/split.h"
+
 namespace klamm::producer {
+namespace {
+
+record::BatchFields fieldsOf(const Batch& batch, const ProducerSettings& settings) {
+  return {.compression = settings.compression,
+          .producerId = batch.identity.id,
+          .producerEpoch = batch.identity.epoch,
+          .baseSequence = batch.baseSequence,
+          .transactional = settings.transactionalId.has_value()};
+}
+
+}  // namespace
 
 Status encodeBatch(Batch& batch, RecordAccumulator& accumulator) {
   const ProducerSettings& settings = accumulator.settings();
+  if (batch.probe) {
+    KLAMM_TRY_ASSIGN(record::BatchBuilder builder, copyRecord(batch, batch.probe->index));
+    KLAMM_TRY_ASSIGN(batch.probe->encoded, builder.closeAsChain(fieldsOf(batch, settings)));
+    return {};
+  }
+
   const bool isRenumbered = batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence;
   if (batch.encoded.empty()) {
-    record::BatchFields fields;
-    fields.compression = settings.compression;
-    fields.transactional = settings.transactionalId.has_value();
-    fields.producerId = batch.identity.id;
-    fields.producerEpoch = batch.identity.epoch;
-    fields.baseSequence = batch.baseSequence;
-
     // The thread that filled the batch may have compressed it already, if the sender was behind.
     Topic& topic = batch.queue.topic;
     const bool compresses = settings.compression.type != compress::CompressionType::None;
@@ -29,7 +41,8 @@ Status encodeBatch(Batch& batch, RecordAccumulator& accumulator) {
     // Closing the batch updates the estimate by which send() decides when a batch is full. After a split, that estimate
     // starts over, because it may have been too optimistic.
     if (topic.resetRatio.exchange(false, std::memory_order_relaxed)) topic.compressionRatio.reset();
-    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.closeAsChain(fields, compresses ? &topic.compressionRatio : nullptr));
+    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.closeAsChain(fieldsOf(batch, settings),
+                                                               compresses ? &topic.compressionRatio : nullptr));
     if (compresses) topic.ratio.store(topic.compressionRatio.estimate(), std::memory_order_relaxed);
   } else if (isRenumbered) {
     batch.encoded =
@@ -65,7 +78,7 @@ protocol::ProduceRequest buildProduceRequest(std::span<const std::unique_ptr<Bat
     }
     auto& partition = produce.topicData[entry->second].partitionData.emplace_back();
     partition.index = batch->queue.partition;
-    partition.records = batch->encoded;
+    partition.records = batch->probe ? batch->probe->encoded : batch->encoded;
   }
   return produce;
 }

@@ -26,6 +26,7 @@
 
 #include <algorithm>
 #include <compare>
+#include <utility>
 
 #include "base/check.h"
 #include "base/simulation.h"
@@ -339,7 +340,8 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
   const std::size_t limit = status.ready && status.throttledUntil <= now ? settings_.maxInFlight : 0;
 
   bool sent = false;
-  while (node.inFlight < limit) {
+  // A request that followed one with extra time would time out first, and close their connection.
+  while (node.inFlight < limit && !node.hasLongRequest) {
     makeRoom(inFlight_, 1);
     makeRoom(actions.requests, 1);
     auto request = nextRequest(node, now, next);
@@ -349,6 +351,7 @@ TimePoint Sender::fillRequests(BrokerState& node, TimePoint now, SenderActions& 
     node.burstEnds = now + kBurstGap;
     ++node.inFlight;
     node.waiters += request->waiters;
+    node.hasLongRequest = request->extraTime > Duration::zero();
     // Small requests have a second, lower limit; see mayStartRequest().
     if (request->bytes() < RequestWindow::kSmall) {
       ++node.smallInFlight;
@@ -397,6 +400,7 @@ std::shared_ptr<DrainedRequest> Sender::nextRequest(BrokerState& node, TimePoint
   // The ready queues may all be drained by now, or be muted, in backoff or waiting for their sequences.
   if (request->batches.empty()) return nullptr;
   request->sentAt = now;
+  request->extraTime = extraTimeFor(*request);
   splitter_.mutePartitions(*request);
 
   // Choose the range of versions. The newest ones name topics only by id (KIP-516), which old brokers' metadata lacks.
@@ -445,9 +449,9 @@ bool Sender::Capacity::take(const Batch& batch) noexcept {
   // Once the request has a grown batch, the lower limit holds for the rest of it. The first batch always fits, or one
   // above the limit would never be sent.
   const std::size_t allowed = batch.isGrown ? grownLimit : limit;
-  if (used > kRequestOverhead && used + batch.size > allowed) return false;
+  if (used > kRequestOverhead && used + batch.attemptSize() > allowed) return false;
   limit = allowed;
-  used += batch.size;
+  used += batch.attemptSize();
   return true;
 }
 
@@ -494,8 +498,8 @@ bool Sender::drainFirst(BatchQueue& queue, DrainedRequest& request, Capacity& ca
   // An earlier request of this drain may have muted the partition.
   if (isMuted(queue)) return true;
 
-  // A batch that has grown past what its topic or its broker allows is split, and the second pass takes its first part.
-  // There is no third pass: a split can fail for lack of memory, and the batch is then sent as it is.
+  // A batch that has grown past what its topic or its broker allows is split, and the second pass takes its first part
+  // or its probe. There is no third pass: a split can fail for lack of memory, and the batch is then sent as it is.
   for (bool maySplit = settings_.growsBatches();; maySplit = false) {
     Batch* first = nullptr;
     {
@@ -664,6 +668,7 @@ void Sender::measure(const DrainedRequest& request, const Result<ProduceResponse
   const auto recordBytes = [](std::size_t size) { return static_cast<double>(size - record::BatchHeader::kSize); };
   std::int32_t records = 0;
   for (const auto& batch : request.batches) {
+    if (batch->probe) continue;  // the batch itself was not sent
     records += batch->count;
     SendCounts& counts = batch->queue.topic.counts;
     counts.sent += static_cast<std::uint64_t>(batch->count);
@@ -693,6 +698,7 @@ void Sender::endRequest(const DrainedRequest& request) {
   KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
   KLAMM_CHECK(request.waiters <= request.node->waiters);
   --request.node->inFlight;
+  if (request.extraTime > Duration::zero()) request.node->hasLongRequest = false;
   request.node->waiters -= request.waiters;
   // Waiters are threads that block on a record's future. If many of them shared this request and it took longer than
   // linger.ms, their next batches linger. One request for all of them then ends sooner than two for half of them each.
@@ -763,9 +769,9 @@ void Sender::endAttempt(std::unique_ptr<Batch>&& batch,
                         SenderActions& actions) {
   BatchQueue& queue = batch->queue;
   KLAMM_CHECK(stateOf(queue).inFlight > 0);
-  if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
   // A batch that has expired in flight was already reported.
-  if (!batch->is(BatchState::Done)) completeOrRetry(batch, partitionResponse, error, actions);
+  if (!batch->is(BatchState::Done) && !splitter_.settleProbe(batch, partitionResponse, error, actions))
+    completeOrRetry(batch, partitionResponse, error, actions);
   batch.reset();
   --stateOf(queue).inFlight;
 }
@@ -777,15 +783,13 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   BatchQueue& queue = batch->queue;
   const ErrorCode code = error.code();
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
+  if (settings_.idempotent) idempotence_.onReturn(*batch, code);
 
-  // DUPLICATE_SEQUENCE_NUMBER is a success too: an earlier attempt was stored, at an unknown offset. An offset from a
-  // faulty broker also counts as unknown if the offsets of the later records would overflow.
+  // DUPLICATE_SEQUENCE_NUMBER is a success too: an earlier attempt was stored.
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
-    const bool overflows = partitionResponse.baseOffset > INT64_MAX - batch->count;
-    const std::int64_t baseOffset = error || overflows ? -1 : partitionResponse.baseOffset;
     completer_.noteAccepted(*batch);
-    completer_.succeed(*batch, baseOffset, partitionResponse.logAppendTimeMs, actions);
+    completer_.succeed(*batch, partitionResponse, actions);
     return;
   }
 
@@ -793,8 +797,9 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
   // A batch that was too large is split, and its parts take its place in the queue. So is a grown batch after
   // INVALID_RECORD, INVALID_TIMESTAMP or CORRUPT_MESSAGE, or one bad record would fail more than batch.size of others.
-  // The result is true if the parts are queued, or if a grown batch could not be split and is retried.
   if (splitter_.splitRejected(batch, code, actions)) return;
+  // The next attempt may go to a leader that lacks the batch, and would never take it in one piece.
+  const bool wasFoundStored = std::exchange(batch->isFoundStored, false);
 
   // With idempotence, a sequence error may be retriable too. Attempts that were never sent, or that only waited for the
   // previous transaction's markers, do not count towards `retries`. A stopped sender would never send the retry.
@@ -817,8 +822,8 @@ void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
   const Error dropped =
       transactions_ != nullptr && code == ErrorCode::OutOfOrderSequenceNumber ? transactions_->dropError() : Error();
   // After a retriable error, the batch has run out of time or retries, and the broker may have stored it.
-  const Error described = completer_.describe(*batch, retriable ? noteUndelivered(*batch, error) : error);
-  completer_.failBatch(*batch, dropped ? dropped : described, retriable, actions);
+  const Error cause = wasFoundStored ? client::errorAbout(error, "the records may have been stored") : error;
+  completer_.failBatch(*batch, dropped ? dropped : completer_.describe(*batch, cause), retriable, actions);
   actions.completions.back().recordErrors = std::move(recordErrors);
 }
 
@@ -858,7 +863,7 @@ void Sender::expire(TimePoint now, SenderActions& actions) {
         nextSweep_ = std::min(nextSweep_, expiresAt);
         continue;
       }
-      completer_.failBatch(*batch, noteUndelivered(*batch, expiredError(*batch)), /*maybeWritten=*/true, actions);
+      completer_.failBatch(*batch, expiredError(*batch), /*maybeWritten=*/true, actions);
     }
   }
 
@@ -882,19 +887,6 @@ Error Sender::expiredError(const Batch& batch) const {
   return client::timeoutAfter(cause, std::move(context));
 }
 
-Error Sender::noteUndelivered(const Batch& batch, const Error& error) {
-  const auto node = nodes_.find(stateOf(batch.queue).leader);
-  // The entry is missing if no batch was examined for this leader, and null if its allocation has failed.
-  const bool isReachable = node != nodes_.end() && node->second && !node->second->connectFailure;
-  if (!isReachable) return error;  // an outage says nothing about sizes
-
-  splitter_.onUndelivered(batch);
-  const LargeRequestFailure& failure = node->second->largeRequestFailure;
-  // A large request that failed before this batch existed does not explain its failure, so the advice would mislead.
-  if (failure.at < batch.createdAt) return error;
-  return {error.code(), client::causeOf(error) + "; " + adviceFor(failure)};
-}
-
 void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions) {
   std::vector<std::unique_ptr<Batch>> expired;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
@@ -906,7 +898,7 @@ void Sender::expireQueue(BatchQueue& queue, TimePoint now, SenderActions& action
       break;
     }
     const Batch& first = *queue.batches.front();
-    expired.push_back(completer_.failFirst(queue, noteUndelivered(first, expiredError(first)), actions));
+    expired.push_back(completer_.failFirst(queue, expiredError(first), actions));
   }
 }
 

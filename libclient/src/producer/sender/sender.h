@@ -144,9 +144,6 @@ class Sender {
   void expire(TimePoint now, SenderActions& actions);
   void expireQueue(BatchQueue& queue, TimePoint now, SenderActions& actions);
   [[nodiscard]] Error expiredError(const Batch& batch) const;
-  /// Records that the batch has run out of time or retries. Returns `error`, with advice if large requests may be the
-  /// cause.
-  [[nodiscard]] Error noteUndelivered(const Batch& batch, const Error& error);
   void dropAborted(SenderActions& actions);
   /// Returns true if the queue's first batch must fail, because its transaction will be aborted.
   [[nodiscard]] bool dropsFirst(const BatchQueue& queue) const KLAMM_REQUIRES(queue.lock);

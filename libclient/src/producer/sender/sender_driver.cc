@@ -175,7 +175,7 @@ void SenderDriver::encodeAndSend(const std::shared_ptr<DrainedRequest>& request)
 
   // The connection builds the request just before it writes it. Batches that have expired or were recalled until then
   // are left out, and isWritten tells the sender whether the broker can have seen the attempt.
-  const client::CallOptions options{.timeout = settings_.requestTimeout,
+  const client::CallOptions options{.timeout = settings_.requestTimeout + request->extraTime,
                                     .minVersion = request->minVersion,
                                     .maxVersion = request->maxVersion,
                                     .expectsResponse = settings_.acks != Acks::None};

@@ -21,13 +21,6 @@
 
 namespace klamm::producer {
 
-/// A request with grown batches that timed out, or lost its connection again. Its size may be the cause.
-/// Threading: value type.
-struct LargeRequestFailure {
-  TimePoint at = TimePoint::min();
-  bool isTimeout = false;
-};
-
 /// The requests in flight to one broker, and the queues that wait for it.
 struct BrokerState {
   BrokerState(client::NodeId withId, std::size_t maxInFlight, TimePoint now)
@@ -41,8 +34,8 @@ struct BrokerState {
   /// The largest request with a response since the last timeout or repeated disconnect. It is the size before
   /// compression, which is known before a request is sent.
   std::size_t largestDelivered = 0;
-  LargeRequestFailure largeRequestFailure = {};  ///< the last one, for error messages
-  TimePoint timedOutAt = TimePoint::min();       ///< when a request last timed out
+  TimePoint timedOutAt = TimePoint::min();  ///< when a request last timed out
+  bool hasLongRequest = false;              ///< a request in flight has extra time, so none may follow it
   BrokerBackpressure backpressure = {};
   TimePoint lastDrained;
   TimePoint connectAt = {};   ///< the earliest time to ask for a connection; TimePoint::max() during an attempt
@@ -69,6 +62,7 @@ struct DrainedRequest {
   std::int16_t minVersion = 0;
   std::int16_t maxVersion = 0;
   TimePoint sentAt = {};
+  Duration extraTime = {};  ///< on top of request.timeout.ms
   std::size_t waiters = 0;  ///< the sum of Batch::waiters
   /// Small requests in flight when this was sent, including itself. 0 if it is not small.
   std::size_t smallInFlight = 0;
@@ -77,7 +71,7 @@ struct DrainedRequest {
 
   [[nodiscard]] std::size_t bytes() const noexcept {
     std::size_t sum = 0;
-    for (const auto& batch : batches) sum += batch->size;
+    for (const auto& batch : batches) sum += batch->attemptSize();
     return sum;
   }
   [[nodiscard]] std::size_t plainBytes() const noexcept {

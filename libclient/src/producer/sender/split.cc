@@ -1,5 +1,5 @@
-// Copies the records of a batch into smaller batches, as Java's ProducerBatch.split does (KIP-126). The caller holds
-// the sender's lock, but not the queue's.
+// Copies the records of a batch into smaller batches, as Java's ProducerBatch.split does (KIP-126). The caller of
+// splitBatch() holds the sender's lock, but not the queue's.
 //
 // A part inherits the original's place in the queue, its age and its range of sequences. So a split neither reorders
 // records, nor extends delivery.timeout.ms, nor leaves a gap. The callbacks move last, so a failure changes nothing.
@@ -89,11 +89,13 @@ std::vector<Batch*> splitBatch(Batch& original, std::size_t limit, RecordAccumul
 
   std::vector<record::RecordHeader> headers;
   record::RecordView record;
-  while (reader->next(record)) {
+  for (std::int32_t index = 0; reader->next(record); ++index) {
     headers.clear();
     for (const record::RecordHeader& header : record.headers) headers.push_back(header);
     const std::size_t size = record::maxRecordSize(record.key, record.value, headers);
-    if (parts.empty() || !parts.back()->builder.hasRoomFor(static_cast<std::size_t>(record.sizeInBytes), limit))
+    const bool bordersProbe = original.probe && (index == original.probe->index || index == original.probe->index + 1);
+    if (parts.empty() || bordersProbe ||
+        !parts.back()->builder.hasRoomFor(static_cast<std::size_t>(record.sizeInBytes), limit))
       parts.push_back(newPart(original));
     record::BatchBuilder& builder = parts.back()->builder;
     // The sender must not wait for buffer.memory, because only its own progress frees any. So the parts may exceed
@@ -109,6 +111,21 @@ std::vector<Batch*> splitBatch(Batch& original, std::size_t limit, RecordAccumul
   // A single part would be as large as the original, and would be rejected and split forever.
   if (!reader->status() || parts.size() < 2) return {};
   return enqueue(original, std::move(parts));
+}
+
+Result<record::BatchBuilder> copyRecord(const Batch& batch, std::int32_t index) {
+  KLAMM_TRY_ASSIGN(const auto view, record::RecordBatchView::parse(record::joined(batch.encoded)));
+  KLAMM_TRY_ASSIGN(auto reader, view.records(kUnlimitedSize));
+  record::RecordView record;
+  bool isRead = true;
+  for (std::int32_t at = 0; at <= index && isRead; ++at) isRead = reader.next(record);
+
+  std::vector<record::RecordHeader> headers;
+  for (const record::RecordHeader& header : record.headers) headers.push_back(header);
+  record::BatchBuilder builder;
+  if (!isRead || !builder.append(record.timestamp, record.key, record.value, headers))
+    return fail(ErrorCode::CorruptMessage, "cannot read the batch's records again");
+  return builder;
 }
 
 }  // namespace klamm::producer

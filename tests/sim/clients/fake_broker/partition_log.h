@@ -36,6 +36,7 @@ class PartitionLog {
   /// Notes a batch that exceeded max.message.bytes. An earlier or later attempt may still be in the log.
   void rejectAsTooLarge(BytesView batch) { tooLarge_.insert(record::computeCrc(batch)); }
   [[nodiscard]] bool wasTooLarge(const record::BatchHeader& batch) const { return tooLarge_.contains(batch.crc); }
+  [[nodiscard]] bool wasOutOfOrder(const record::BatchHeader& batch) const { return outOfOrder_.contains(batch.crc); }
   [[nodiscard]] std::size_t tooLargeBatches() const noexcept { return tooLarge_.size(); }
 
   /// Called before a leader is replaced. Its high watermark no longer moves.

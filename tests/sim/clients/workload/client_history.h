@@ -35,7 +35,6 @@ struct SentRecord {
   // Determined at the end of the run.
   bool isInLog = false;
   bool isLostWithLeader = false;
-  bool mayRepeat = false;  ///< Java's idempotent producer would also write it twice
   bool hasLeftClient = false;
 
   [[nodiscard]] std::string name() const { return writer + ":" + std::to_string(number); }

@@ -11,6 +11,8 @@ std::vector<std::string> describe(const Plan& plan) {
       plan.brokers, plan.partitions, plan.hasRacks ? ", racks" : "", plan.hasSessions ? "" : ", no fetch sessions",
       plan.yieldOnceIn, plan.faultFreeAt().count(), plan.recovery().count())};
   if (plan.hasFloods) lines.push_back(fmt::format("floods; max.message.bytes={}", plan.maxMessageBytes));
+  if (plan.maxRequestBytes != SIZE_MAX)
+    lines.push_back(fmt::format("socket.request.max.bytes={}", plan.maxRequestBytes));
   for (const App& app : plan.apps) {
     std::string& line = lines.emplace_back(app.name);
     for (const auto& [key, option] : app.config) {

@@ -156,6 +156,7 @@ FaultActions actionsOf(Context& context, const Fault& fault) {
 }  // namespace
 
 void scheduleFaults(Context& context) {
+  for (const auto& broker : context.cluster.brokers()) broker->link().setMaxRequest(context.plan.maxRequestBytes);
   for (const Fault& fault : context.plan.faults) {
     const FaultActions actions = actionsOf(context, fault);
     context.world.in(fault.at, actions.begin);

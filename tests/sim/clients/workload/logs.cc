@@ -58,7 +58,7 @@ const char* violationOfNext(const Plan& plan, SentRecord* sent, std::map<std::st
   if (sent == nullptr) return "a record was invented";
   if (sent->isRejected) return "a record that send() rejected was written";
   if (std::exchange(sent->isInLog, true)) {
-    if (isIdempotent(*sent->app)) return sent->mayRepeat ? nullptr : "an idempotent producer wrote a record twice";
+    if (isIdempotent(*sent->app)) return "an idempotent producer wrote a record twice";
     return isUndisturbed(plan, *sent) ? "a record was written twice without a fault" : nullptr;
   }
   int& before = last[sent->writer];
@@ -72,22 +72,8 @@ bool isLateCopy(const PartitionLog& log, std::int64_t offset) {
   return std::partition_point(log.batches().begin(), log.batches().end(), isBefore)->isLateCopy;
 }
 
-/// If a batch is stored and its retry is too large, the producer starts a new epoch, as Java does.
-/// It then writes that batch again, and those that were in flight after it.
-void markRepeatable(const PartitionLog& stored, const Records& log) {
-  std::set<std::pair<std::int64_t, std::int16_t>> abandoned;
-  for (const PartitionLog::Batch& batch : stored.batches()) {
-    const Records records(log.begin() + batch.header.baseOffset, log.begin() + batch.header.nextOffset());
-    if (records.front() == nullptr) continue;
-    const std::pair epoch(batch.header.producerId, batch.header.producerEpoch);
-    if (stored.wasTooLarge(batch.header)) abandoned.insert(epoch);
-    if (abandoned.contains(epoch)) mark(records, &SentRecord::mayRepeat);
-  }
-}
-
 void checkLog(Context& context, std::size_t partition, const Records& log) {
   const PartitionLog& stored = *context.cluster.image().topic(Context::kTopic)->partitions[partition].log;
-  markRepeatable(stored, log);
   std::map<std::string, int> last;
   for (std::size_t offset = 0; offset < log.size(); ++offset) {
     if (log[offset] != nullptr && isLateCopy(stored, static_cast<std::int64_t>(offset))) continue;
@@ -99,15 +85,18 @@ void checkLog(Context& context, std::size_t partition, const Records& log) {
   }
 }
 
-/// The last attempt of a batch.
-struct Attempt {
-  std::int32_t count = 0;
-  bool wasRejected = false;  ///< this attempt or an earlier one was too large
-};
-using AttemptsByFirstRecord = std::map<const SentRecord*, Attempt>;
+/// The last attempt of a batch, by its first record.
+using Attempts = std::map<const SentRecord*, record::BatchHeader>;
 
-void checkAttempt(Context& context, const protocol::ProduceRequest::PartitionProduceData& sent,
-                  AttemptsByFirstRecord& attempts) {
+/// Returns true if the batch may follow `last`, which had the same first record, with another number of records.
+bool mayChange(const App& writer, const PartitionLog& log, const record::BatchHeader& last,
+               const record::BatchHeader& batch) {
+  // Without idempotence, a retry repeats a stored batch whether it is split or not.
+  if (!isIdempotent(writer)) return writer.growsBatches() || log.wasTooLarge(last);
+  return log.wasTooLarge(last) || log.wasOutOfOrder(last) || batch.producerEpoch != last.producerEpoch;
+}
+
+void checkAttempt(Context& context, const protocol::ProduceRequest::PartitionProduceData& sent, Attempts& attempts) {
   const Buffer batch = sent.records->buffer();
   Records records;
   addRecords(context.history, batch, records);
@@ -115,17 +104,20 @@ void checkAttempt(Context& context, const protocol::ProduceRequest::PartitionPro
   if (context.plan.hasProcessors) return;  // they also write to other topics
 
   const record::BatchHeader header = *record::BatchHeader::parse(batch.view());
-  Attempt& last = attempts.try_emplace(records.front(), Attempt{.count = header.count}).first->second;
-  if (header.count != last.count && !last.wasRejected)
-    context.reportViolation("a batch that may be stored was changed", records.front()->name());
-  if (header.count != last.count) last = {.count = header.count};
+  record::BatchHeader& last = attempts.try_emplace(records.front(), header).first->second;
+  const App& writer = *records.front()->app;
+  const bool isProbe = isIdempotent(writer) && header.count == 1 && header.baseSequence == last.baseSequence;
+  if (isProbe) return;
   const auto& partitions = context.cluster.image().topic(Context::kTopic)->partitions;
-  last.wasRejected |= partitions.at(static_cast<std::size_t>(sent.index)).log->wasTooLarge(header);
+  const PartitionLog& log = *partitions.at(static_cast<std::size_t>(sent.index)).log;
+  if (header.count != last.count && !mayChange(writer, log, last, header))
+    context.reportViolation("a batch that may be stored was changed", records.front()->name());
+  last = header;
 }
 
-/// Marks the records of all Produce requests, and checks that a batch changes only after a rejection.
+/// Marks the records of all Produce requests, and checks that a batch changes only after a rejection, or for a probe.
 void checkFrames(Context& context) {
-  AttemptsByFirstRecord attempts;
+  Attempts attempts;
   for (const Buffer& frame : context.history.frames) {
     const auto request = protocol::parseRequest(frame);
     if (request->api->key != protocol::ApiKey::Produce) continue;
@@ -151,6 +143,21 @@ bool mayBeLost(Context& context, const SentRecord& sent) {
   const bool isEarly = sent.at - World::kStart < context.plan.brokersLearnWithin;
   return sent.hasLeftClient && (isEarly || context.plan.mayRejectSmallBatchOf(*sent.app) ||
                                 std::any_of(faults.begin(), faults.end(), concernsLeaders));
+}
+
+/// A record may fail as too large only if a limit has dropped under its stored batch. If a leader change then loses
+/// that batch, the producer cannot tell the gap from another stored batch, so the batches after it may fail too.
+void checkTooLarge(Context& context) {
+  const auto isTooLarge = [](const SentRecord& sent) { return sent.error.code() == ErrorCode::MessageTooLarge; };
+  std::set<std::pair<const App*, std::int32_t>> gaps;
+  for (const SentRecord& sent : context.history.sent) {
+    if (isTooLarge(sent) && sent.isLostWithLeader) gaps.emplace(sent.app, sent.partition);
+  }
+  for (const SentRecord& sent : context.history.sent) {
+    if (!isTooLarge(sent) || sent.isInLog || gaps.contains({sent.app, sent.partition})) continue;
+    context.reportViolation("a record fails because its batch is too large", sent.name());
+    return;
+  }
 }
 
 void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
@@ -213,6 +220,7 @@ void checkLogs(Context& context) {
   mark(lost, &SentRecord::isLostWithLeader);
   checkFrames(context);
   for (std::size_t i = 0; i < logs.size() && !context.isOver(); ++i) checkLog(context, i, logs[i]);
+  if (!context.isOver()) checkTooLarge(context);
   if (!context.isOver()) checkAcknowledged(context, logs);
   if (!context.isOver()) checkReturned(context, logs);
 }

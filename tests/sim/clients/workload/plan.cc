@@ -63,7 +63,8 @@ void addFloods(Draw& draw, Plan& plan) {
   }
 }
 
-/// Batches grow during the first floods, and then no longer fit through the links within request.timeout.ms.
+/// Batches grow during the first floods, and then no longer fit through the links within request.timeout.ms. In
+/// half of the runs, the brokers also close the connection at a large request.
 void addLowBandwidth(Draw& draw, Plan& plan) {
   plan.hasFloods = true;
   std::erase_if(plan.apps, [](const App& app) { return app.kind != AppKind::Writer; });
@@ -84,6 +85,8 @@ void addLowBandwidth(Draw& draw, Plan& plan) {
                          .at = draw.time(800, 1500),
                          .lasts = Millis(60'000),
                          .bandwidth = static_cast<std::size_t>(draw.between(100'000, 200'000))});
+  // Java's requests have at most one batch for each partition.
+  if (draw.onceIn(2)) plan.maxRequestBytes = 2 * kDefaultBatchSize * static_cast<std::size_t>(plan.partitions + 1);
 }
 
 }  // namespace
@@ -116,13 +119,11 @@ Millis Plan::faultFreeAt() const {
   return faultsEnd + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }
 
-/// Grown batches that are in flight when the link slows down are retried until they expire.
-Millis Plan::passableAt(const App& writer) const {
-  const Millis stuckFor = writer.growsBatches() ? writer.time("delivery.timeout.ms") : Millis(0);
+Millis Plan::passableAt() const {
   Millis passable{0};
   for (const Fault& fault : faults) {
     const bool isNarrow = fault.kind == FaultKind::LowBandwidth;
-    passable = std::max(passable, isNarrow ? std::min(fault.at + stuckFor, fault.isOverAt()) : fault.isOverAt());
+    passable = std::max(passable, isNarrow ? fault.at : fault.isOverAt());
   }
   return passable + (faults.empty() ? Millis(0) : controllerNoticesWithin + brokersLearnWithin);
 }

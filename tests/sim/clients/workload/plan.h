@@ -123,6 +123,7 @@ struct Plan {
   bool hasProcessors = false;  ///< they replace all other consumers
   bool isCooperative = false;  ///< the group's members keep their partitions during a rebalance
   std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
+  std::size_t maxRequestBytes = SIZE_MAX;  ///< socket.request.max.bytes
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};
 
@@ -154,8 +155,8 @@ struct Plan {
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// Returns when the last fault ends.
   [[nodiscard]] Millis faultFreeAt() const;
-  /// Returns the time from which this writer's batches get through. Only LowBandwidth may last longer.
-  [[nodiscard]] Millis passableAt(const App& writer) const;
+  /// Returns the time from which batches of batch.size get through. Only LowBandwidth may last longer.
+  [[nodiscard]] Millis passableAt() const;
   /// Returns the longest time from faultFreeAt() until every client works normally again.
   [[nodiscard]] Millis recovery() const;
   /// Returns the time after which nothing may fail.

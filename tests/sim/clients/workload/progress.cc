@@ -34,7 +34,8 @@ bool mayFail(const SentRecord& sent, const RecordTotals& totals) {
     case ErrorCode::TopicAuthorizationFailed:
     case ErrorCode::ClusterAuthorizationFailed:
     case ErrorCode::BufferExhausted:
-    case ErrorCode::TlsFailed:  // checkRefusedRecords() knows when these two may fail a record
+    case ErrorCode::MessageTooLarge:  // checkLogs() knows when this may fail a record
+    case ErrorCode::TlsFailed:        // checkRefusedRecords() knows when these two may fail a record
     case ErrorCode::SaslAuthenticationFailed:
       return true;
     default:
@@ -58,7 +59,7 @@ void checkProgress(Context& context) {
   for (const SentRecord& sent : context.history.sent) {
     if (!sent.isHeld || plan.mayStrandRecordsOf(*sent.app)) continue;
     const RecordTotals& own = totals[sent.app];
-    const TimePoint passableAt = World::kStart + plan.passableAt(*sent.app);
+    const TimePoint passableAt = World::kStart + plan.passableAt();
     const Millis needs = recovery + sent.app->time("linger.ms") + transferTime(plan, own.bytes);
     // Without low bandwidth, SendingThread has a tighter limit.
     if (plan.has(FaultKind::LowBandwidth) && sent.resultAt > std::max(sent.at, passableAt) + needs) {

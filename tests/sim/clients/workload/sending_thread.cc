@@ -220,8 +220,6 @@ bool SendingThread::lacksMetadata(const SentRecord& sent) const {
 }
 
 void SendingThread::checkResult(const SentRecord& sent) {
-  if (sent.error.code() == ErrorCode::MessageTooLarge)
-    context_.reportViolation("a record fails because its batch is too large", sent.name());
   const auto waited = context_.world.now() - sent.at - context_.world.suspendedFor();
   if (waited > maxBlock_ + deliveryTimeout_ + Context::kSlack)
     context_.reportViolation("a result comes later than delivery.timeout.ms", sent.name());
