@@ -298,7 +298,7 @@ KLAMM_API void klamm_producer_free(klamm_producer_t* producer);
 KLAMM_API int32_t klamm_producer_send(klamm_producer_t* producer, const klamm_producer_record_t* record,
                                       klamm_error_t** error);
 /* Sends the records in order and stops at the first one that is rejected. If `sent` is not NULL, it receives the
- * number of records accepted, even on error. */
+ * number of records accepted, even on error. If the transaction ends during the call, the next record is rejected. */
 KLAMM_API int32_t klamm_producer_send_batch(klamm_producer_t* producer, const klamm_producer_record_t* records,
                                             size_t count, size_t* sent, klamm_error_t** error);
 /* Sends all queued records immediately and waits for their delivery reports. Blocks for up to delivery.timeout.ms.

@@ -84,9 +84,11 @@ int32_t sendAll(klamm_producer_t* producer, const klamm_producer_record_t* recor
     if (records == nullptr) return c::illegalArgument("the records are NULL");
     const std::size_t size = c::sizeOf(records);
     const auto* bytes = reinterpret_cast<const unsigned char*>(records);
+    // A record may block or run a callback, and the later ones must not join the next transaction meanwhile.
+    const auto transaction = count > 1 ? std::optional(producer->backend->transactionNumber()) : std::nullopt;
     for (; accepted < count; ++accepted) {
       const auto* record = reinterpret_cast<const klamm_producer_record_t*>(bytes + accepted * size);
-      if (Error failure = producer->send<mode>(record, size)) return failure;
+      if (Error failure = producer->send<mode>(record, size, transaction)) return failure;
     }
     return {};
   });
@@ -137,7 +139,8 @@ SendCallback klamm_producer::callbackFor(void* recordUser) {
 }
 
 template <detail::SendMode mode>
-Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t size) {
+Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t size,
+                           std::optional<unsigned> transaction) {
   klamm_producer_record_t converted;
   if (size != sizeof converted) [[unlikely]] {  // copy the struct only if it comes from another library version
     if (Error error = c::readSized(given, size, converted)) return error;
@@ -145,7 +148,7 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
   }
   const klamm_producer_record_t& record = *given;
   if (Error error = checkSizes(record)) return error;
-  detail::BytesRecord bytes{.topic = record.topic};
+  detail::BytesRecord bytes{.topic = record.topic, .transaction = transaction};
   if (record.has_partition != 0) bytes.partition = record.partition;
   if (record.has_timestamp != 0) bytes.timestamp = record.timestamp;
   bytes.key = bytesOf(record.key, record.key_size);

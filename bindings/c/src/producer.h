@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 
 #include "base/process.h"
 #include "deliveries.h"
@@ -23,7 +24,8 @@ struct klamm_producer : klamm::c::Handle<klamm::c::HandleKind::Producer> {
 
   void deliver(const klamm::RecordMetadata& sent, const klamm::Error& error, void* recordUser) noexcept;
   template <klamm::detail::SendMode mode>
-  [[nodiscard]] klamm::Error send(const klamm_producer_record_t* record, std::size_t size);
+  [[nodiscard]] klamm::Error send(const klamm_producer_record_t* record, std::size_t size,
+                                  std::optional<unsigned> transaction);
 
  private:
   [[nodiscard]] klamm::SendCallback callbackFor(void* recordUser);

@@ -162,6 +162,7 @@ class Owner:
 @final
 class Mailbox:
     rounds: int  # counts the outermost calls of dispatch() that have succeeded
+    transaction: int  # a send fails if this changes while it runs callbacks
     def __new__(cls, owner: object, pending_lines: list[Any], read_end: int, write_end: int, /) -> Mailbox:
         """dispatch() calls the methods of `owner`; see _reports.py."""
     def attach(self, producer: int, current_sender: Callable[[], int], has_real_threads: bool, /) -> None:

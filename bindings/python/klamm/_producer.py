@@ -87,7 +87,6 @@ class ProducerBackend(Backend):
             raise errors.ConfigError(f"the setting {min(keys)} has no effect with partitioner=: remove one of them")
 
         self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic
-        self._transaction = 0  # counts commits and aborts
         self._in_transaction = False
         self.in_block = False
         self._close_deadline = math.inf  # for the sends of callbacks that close() runs first
@@ -138,7 +137,7 @@ class ProducerBackend(Backend):
         """Queues a record, or returns the argument for wait_and_send()."""
         topic = _arguments.instance("topic", record[0], str)
         deadline = monotonic() + self._max_block + _GRACE
-        waiter = _Waiter(record, sender, deadline, self._transaction, self._encoder)
+        waiter = _Waiter(record, sender, deadline, self.mailbox.transaction, self._encoder)
         # If the library has just refused the record, wait before the next attempt. If earlier sends to the topic are
         # waiting, this one must not overtake them.
         may_send = self._serialize(waiter) and not was_refused and topic not in self.waiting
@@ -172,10 +171,9 @@ class ProducerBackend(Backend):
                 return False
             waiter.record = topic, value, key, headers, _choose(self._partitioner, topic, key, count), *others
 
-        # If its transaction has ended while the record waited, it would become part of the next one. try_send() runs
-        # the due callbacks, which may end the transaction too, so run them before the check.
-        self.mailbox.dispatch(False)
-        if waiter.transaction != self._transaction:
+        # If its transaction has ended while the record waited, it would become part of the next one. try_send() makes
+        # the same check after it has run the due callbacks.
+        if waiter.transaction != self.mailbox.transaction:
             raise errors.TransactionAbortedError("the transaction ended while the record waited")
         # This returns False if the record would have to wait for metadata or buffer space.
         return _native.try_send(self.mailbox, waiter.sender, *waiter.record)
@@ -297,7 +295,7 @@ class ProducerBackend(Backend):
         except errors.KafkaError as error:
             # As in Java, the transaction must not commit without this record. The library never had it, so remember the
             # failure here. But a record of an earlier transaction must not make the current one fail.
-            if self._in_transaction and waiter.transaction == self._transaction:
+            if self._in_transaction and waiter.transaction == self.mailbox.transaction:
                 error.abortable, error.retriable = not error.fatal, False
                 self._failed_send = copy.copy(error)
             raise
@@ -468,6 +466,10 @@ class ProducerBackend(Backend):
 
         Raises IllegalStateError before init_transactions(), or if the last transaction has not ended.
         """
+        # A send that began outside a transaction must not join this one. The count comes first, because the library's
+        # call lets other threads run.
+        if not self._in_transaction:
+            self.mailbox.transaction += 1
         c.producer_begin_transaction(self.handle)
         self._running = None
         self._ending = None
@@ -533,12 +535,13 @@ class ProducerBackend(Backend):
         await self._end_transaction("abort_transaction")
 
     async def _end_transaction(self, name: str, timeout: float = math.inf) -> None:
-        # The first attempt increases _transaction, which makes the sends that still wait fail. A repeated call changes
-        # nothing here. _ending stays set until the library has succeeded, so that the next block can repeat a call that
-        # was interrupted or has timed out.
+        # The first attempt increases mailbox.transaction, which makes the sends that still wait fail. A repeated call
+        # changes nothing here. _ending stays set until the library has succeeded, so that the next block can repeat a
+        # call that was interrupted or has timed out.
         was_open = self._in_transaction
         if was_open:
-            self._transaction, self._ending, self._in_transaction = self._transaction + 1, name, False
+            self.mailbox.transaction += 1
+            self._ending, self._in_transaction = name, False
 
         try:
             await self._transact(name, timeout=timeout)

@@ -79,6 +79,7 @@ struct Mailbox {
   unsigned long dispatcher;  /* the thread that runs callbacks, while depth is not 0 */
   int depth;                 /* greenlets may end their calls in any order */
   unsigned long long rounds; /* counts the outermost calls of dispatch() that have succeeded */
+  unsigned long long transaction; /* the producer changes it whenever a transaction begins or ends */
   unsigned forks;
   int read_end, write_end; /* the pipe holds one byte while has_mail is set */
   atomic_bool has_mail;
@@ -398,12 +399,24 @@ static bool dispatch(Mailbox* self, unsigned long thread) {
 
 bool mailbox_has_mail(Mailbox* self) { return atomic_load_explicit(&self->has_mail, memory_order_relaxed); }
 
+/* A callback, or another thread meanwhile, may end the transaction. The record would then join the next one. */
+static bool dispatch_before_send(Mailbox* self, unsigned long thread) {
+  const unsigned long long transaction = self->transaction;
+  if (!dispatch(self, thread)) return false;
+  if (self->transaction == transaction) return true;
+  PyObject* error = exception_of(
+      (Failure){.code = KLAMM_TRANSACTION_ABORTED, .message = "the record's transaction ended during send()"});
+  if (error != NULL) PyErr_SetObject((PyObject*)Py_TYPE(error), error);
+  Py_XDECREF(error);
+  return false;
+}
+
 int mailbox_prepare_send(Mailbox* self) {
   if (self->forks != forks) return 0;
   if (!mailbox_has_mail(self)) return 1;
   const unsigned long thread = current_thread();
   if (thread == 0) return -1;
-  if (self->depth == 0) return dispatch(self, thread) ? 1 : -1;
+  if (self->depth == 0) return dispatch_before_send(self, thread) ? 1 : -1;
   pthread_mutex_lock(&self->mutex);
   const bool has_room = self->posted.end + self->deferred.end < MAX_BACKLOG;
   pthread_mutex_unlock(&self->mutex);
@@ -556,7 +569,8 @@ bool add_mailbox(PyObject* module) {
                                   {"current_sender", METHOD(current_sender), METH_NOARGS, NULL},
                                   {"detach", METHOD(mailbox_detach), METH_NOARGS, NULL},
                                   {0}};
-  static PyMemberDef members[] = {{"rounds", T_ULONGLONG, offsetof(Mailbox, rounds), READONLY, NULL}, {0}};
+  static PyMemberDef members[] = {{"rounds", T_ULONGLONG, offsetof(Mailbox, rounds), READONLY, NULL},
+ {"transaction", T_ULONGLONG, offsetof(Mailbox, transaction), 0, NULL}, {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
   static PyType_Spec mailbox = {

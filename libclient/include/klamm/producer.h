@@ -136,6 +136,9 @@ class Producer {
   //   CommitFailedException            commitTransaction() throw the same error.
   //   IllegalStateException            The call is not allowed now and had no effect.
   //   ProducerFencedException, others  Close the producer.
+  //
+  // A send belongs to the transaction in which it began. If another thread ends that transaction before the record is
+  // queued, the send throws, and the record joins no other.
 
   /// Prepares the producer for transactions. Call it once, before the other calls. Fences earlier producers with the
   /// same transactional.id and aborts any transaction that they left open.
@@ -217,7 +220,8 @@ class Producer {
                                              detail::SendState* future = nullptr);
   [[gnu::always_inline]] inline Error enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                               std::optional<BytesView> value, std::span<const Header> headers,
-                                              SendCallback&& callback, detail::SendState* future);
+                                              SendCallback&& callback, detail::SendState* future,
+                                              std::optional<unsigned> transaction = {});
   [[gnu::noinline]] Error serializeAndSend(Mode mode, const Record& record, SendCallback&& callback,
                                            detail::SendState* future);
   /// Runs the interceptors, if any, and then calls next(record, headers, callback), which may add headers.
@@ -320,9 +324,10 @@ void Producer<K, V>::forwardBytes(const ConsumerRecord<ConsumedKey, ConsumedValu
                                   const HeaderList& addedHeaders, SendCallback&& callback, detail::SendState* future) {
   if (record.source.value == nullptr)
     throwError({ErrorCode::IllegalArgument, "only a record that came from a topic can be forwarded"});
+  const unsigned transaction = backend_->transactionNumber();
   const auto sendBytes = [&](const Record& changed, HeaderList& headers, SendCallback&& done) {
     return enqueue(Mode::Block, changed, record.serializedKey(), record.serializedValue(), headers, std::move(done),
-                   future);
+                   future, transaction);
   };
   Record forwarded{.topic = topic, .headers = record.headers};
   for (const Header& header : addedHeaders) forwarded.headers.add(header.key, header.value);
@@ -377,7 +382,8 @@ void Producer<K, V>::close(Millis timeout) {
 template <class K, class V>
 inline Error Producer<K, V>::enqueue(Mode mode, const Record& record, std::optional<BytesView> key,
                                      std::optional<BytesView> value, std::span<const Header> headers,
-                                     SendCallback&& callback, detail::SendState* future) {
+                                     SendCallback&& callback, detail::SendState* future,
+                                     std::optional<unsigned> transaction) {
   // Inlining and copying field by field keep the record in registers. Storing it and reloading it at different
   // widths would cost more than encoding it.
   detail::BytesRecord bytes{.topic = {record.topic.data(), record.topic.size()}, .headers = headers, .future = future};
@@ -385,6 +391,7 @@ inline Error Producer<K, V>::enqueue(Mode mode, const Record& record, std::optio
   if (record.timestamp) bytes.timestamp = *record.timestamp;
   if (key) bytes.key = *key;
   if (value) bytes.value = *value;
+  if (transaction) bytes.transaction = *transaction;
   if (future != nullptr) return backend_->sendForFuture(bytes, std::move(callback));
   return detail::sendAs(mode, *backend_, bytes, std::move(callback));
 }
@@ -392,6 +399,8 @@ inline Error Producer<K, V>::enqueue(Mode mode, const Record& record, std::optio
 template <class K, class V>
 Error Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCallback&& callback,
                                        detail::SendState* future) {
+  // Otherwise a slow interceptor or serializer could carry the record into the next transaction.
+  const unsigned transaction = backend_->transactionNumber();
   return intercept(original, std::move(callback), [&](const Record& record, HeaderList& headers, SendCallback&& done) {
     detail::ScratchBytes scratch;
     const auto key = detail::serialize(options_.keySerializer.get(), {record.topic, SerializationRole::Key, headers},
@@ -399,7 +408,7 @@ Error Producer<K, V>::serializeAndSend(Mode mode, const Record& original, SendCa
     const auto value =
         detail::serialize(options_.valueSerializer.get(), {record.topic, SerializationRole::Value, headers},
                           record.value, scratch.value());
-    return enqueue(mode, record, key, value, headers, std::move(done), future);
+    return enqueue(mode, record, key, value, headers, std::move(done), future, transaction);
   });
 }
 

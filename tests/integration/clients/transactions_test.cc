@@ -1,6 +1,7 @@
 // The transactional producer and the read_committed consumer.
 
 #include <atomic>
+#include <functional>
 
 #include "client_test.h"
 
@@ -127,6 +128,49 @@ TEST_F(ProducerTransactions, OffsetsAreUnstableUntilTheTransactionEnds) {
   EXPECT_THROW(producer.sendOffsetsToTransaction({{partition, {.offset = 7}}}, group), CommitFailedException);
   producer.abortTransaction();
   EXPECT_EQ(consumer.committed({partition}).at(partition).offset, 3);
+}
+
+/// Runs a function in the middle of the next send, as another thread could while a serializer or interceptor is slow.
+struct SlowStep : Serializer<std::string>, ProducerInterceptor<std::string, std::string> {
+  void serialize(const SerializationContext&, const std::string& value, Bytes& out) override {
+    pause();
+    for (const char letter : value) out.push_back(static_cast<std::byte>(letter));
+  }
+  std::optional<Record> onSend(const Record&, RecordStorage&) override {
+    pause();
+    return std::nullopt;
+  }
+  void pause() {
+    if (const auto function = std::exchange(meanwhile, nullptr)) function();
+  }
+  std::function<void()> meanwhile;
+};
+
+TEST_F(ProducerTransactions, ASlowSendJoinsNoLaterTransaction) {
+  const auto slow = std::make_shared<SlowStep>();
+  using Options = ProducerOptions<std::string, std::string>;
+  for (const Options& options : {Options{.valueSerializer = slow}, Options{.interceptors = {slow}}}) {
+    TextProducer producer(config({{"transactional.id", topic_}, {"linger.ms", "60000"}}), options);
+    producer.initTransactions();
+    const TextProducer::Record late{.topic = topic_, .partition = 0, .value = "late"};
+    const std::function<void()> sends[] = {[&] { producer.send(late, nullptr); }, [&] { (void)producer.send(late); },
+                                           [&] { (void)producer.trySend(late, nullptr); },
+                                           [&] { producer.sendOrQueue(late, nullptr); },
+                                           [&] { detail::SendAccess::sendWhenRoom(producer, late, nullptr); }};
+    bool beginsInTransaction = true;
+    for (const auto& send : sends) {
+      if (beginsInTransaction) producer.beginTransaction();
+      slow->meanwhile = [&] {
+        if (beginsInTransaction) producer.abortTransaction();
+        producer.beginTransaction();
+        producer.send({.topic = topic_, .partition = 0, .value = "next"}, nullptr);  // leaves an open batch
+      };
+      EXPECT_THROW(send(), IllegalStateException);
+      producer.commitTransaction();
+      beginsInTransaction = !beginsInTransaction;
+    }
+  }
+  EXPECT_EQ(readAll(), std::vector<std::string>(10, "next"));
 }
 
 TEST_F(ProducerTransactions, ASendThatRacesWithACommitIsCommittedOrRejected) {

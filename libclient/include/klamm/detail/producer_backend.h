@@ -68,6 +68,9 @@ struct BytesRecord {
   std::optional<BytesView> value = {};
   std::span<const Header> headers = {};
   SendState* future = nullptr;  ///< set for sendForFuture(), and valid only during that call
+  /// ProducerBackend::transactionNumber() at the start of the send, if the application's code has run since. The record
+  /// is refused if that number has changed.
+  std::optional<unsigned> transaction = {};
 };
 
 /// See Producer for the methods. Threading: thread-safe.
@@ -107,6 +110,9 @@ class KLAMM_EXPORT ProducerBackend {
   [[nodiscard]] virtual Error commitTransactionAsync(DoneCallback callback) = 0;
   [[nodiscard]] virtual Error abortTransactionAsync(DoneCallback callback) = 0;
   [[nodiscard]] virtual Error closeAsync(Millis timeout, DoneCallback callback) = 0;
+
+  /// Returns a number that changes whenever a transaction begins or ends.
+  [[nodiscard]] virtual unsigned transactionNumber() const noexcept = 0;
 };
 
 /// What a send does with a record that has to wait for metadata or memory.

@@ -99,10 +99,10 @@ BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table,
 
   BatchQueue& queue = *chosen;
   const SpinGuard guard(queue.lock);
-  // The producer is closed or outside a transaction, or another thread has moved the sticky partition on while we
-  // waited for the lock.
-  if (!acceptsRecords() || (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition))
-      [[unlikely]]
+  // The producer is closed or outside the record's transaction, or another thread has moved the sticky partition on
+  // while we waited for the lock.
+  if (!accepts(record.transaction) ||
+      (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition)) [[unlikely]]
     return {};
 
   // A new batch or another chunk needs the pool, which may block.
@@ -477,9 +477,9 @@ void RecordAccumulator::setTransactionOpen(bool isOpen) noexcept {
   if (((acceptance_.load() & kNoOpenTransaction) == 0) == isOpen) return;
 
   KLAMM_CHECK(!isOpen || queued_.empty());  // no record may slip into the next transaction
-  // The end of a transaction also advances transactionNumber(), so its blocked sends fail even if the next has begun.
+  // Both changes advance transactionNumber(). A slow send then cannot join a transaction that began after it did.
   if (isOpen)
-    acceptance_.fetch_and(~kNoOpenTransaction);
+    acceptance_.fetch_add(kTransactionUnit - kNoOpenTransaction);
   else
     acceptance_.fetch_add(kNoOpenTransaction + kTransactionUnit);
 }

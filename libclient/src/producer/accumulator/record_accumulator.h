@@ -109,7 +109,7 @@ class RecordAccumulator {
   [[nodiscard]] bool acceptsRecords() const noexcept {
     return acceptance_.load(std::memory_order_acquire) % kTransactionUnit == 0;
   }
-  /// Identifies the open transaction, or else the next one. It tells a blocked send() that its transaction has ended.
+  /// Changes whenever a transaction begins or ends. It tells a slow send() that its transaction has ended.
   [[nodiscard]] unsigned transactionNumber() const noexcept {
     return acceptance_.load(std::memory_order_acquire) / kTransactionUnit;
   }

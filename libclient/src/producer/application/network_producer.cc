@@ -213,7 +213,7 @@ RecordAccumulator::AppendResult NetworkProducer::appendToOpen(const detail::Byte
 [[gnu::noinline]] Error NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback,
                                                       SendMode mode) {
   // Read this before checkSend(). Otherwise the transaction could end in between, and the record would join the next.
-  const unsigned transaction = accumulator_.transactionNumber();
+  const unsigned transaction = record.transaction.value_or(transactionNumber());
   if (Error error = checkSend(record)) return error;
 
   const bool mayBlock = mode == SendMode::Block;
@@ -296,26 +296,17 @@ Error NetworkProducer::failRecord(const detail::BytesRecord& record, SendCallbac
   if (!error) error = std::move(refusal);
 
   if (transactions_ != nullptr) {
-    // send() may have blocked for a long time. If the transaction has ended meanwhile, this record belongs to none. Its
-    // failure must not make the next one abort.
-    const bool transactionHasEnded = hasEnded(transaction);
-    if (!transactionHasEnded) error = failTransaction(error);
+    // send() may have blocked for a long time. If the transaction has ended meanwhile, this record belongs to none.
+    const std::optional<Error> inTransaction = transactions_->onSendFailed(error, transaction);
     // The refused record may have counted as outstanding for a moment. A commit that saw this would wait forever,
     // because no response follows.
     sender_.driveOrDefer();
-    if (transactionHasEnded) return transactions_->sendError();
+    if (!inTransaction) return transactions_->sendError();
+    error = *inTransaction;
   }
 
   appender_.reportFailure(record, callback, error);
   return {};
-}
-
-Error NetworkProducer::failTransaction(const Error& error) {
-  // Closed is fatal, and after a fatal error close() could no longer abort the transaction.
-  if (error.code() == ErrorCode::Closed) return error;
-
-  const bool isFatal = transactions_->onRecordFailed(error, /*leavesGap=*/false);
-  return isFatal ? error.asFatal() : error;
 }
 
 Error NetworkProducer::whenWritable(DoneCallback callback) {

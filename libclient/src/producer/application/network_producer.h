@@ -62,6 +62,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Error commitTransactionAsync(DoneCallback callback) override;
   [[nodiscard]] Error abortTransactionAsync(DoneCallback callback) override;
   [[nodiscard]] Error closeAsync(Millis timeout, DoneCallback callback) override;
+  [[nodiscard]] unsigned transactionNumber() const noexcept override { return accumulator_.transactionNumber(); }
 
  private:
   using SendMode = detail::SendMode;
@@ -84,8 +85,6 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// calling the callback.
   [[nodiscard]] Error failRecord(const detail::BytesRecord& record, SendCallback& callback, unsigned transaction,
                                  Error refusal);
-  /// Keeps the open transaction from committing without a record. Returns the error for that record's callback.
-  [[nodiscard]] Error failTransaction(const Error& error);
   /// Returns true if the transaction accepts no more records. Always false without transactional.id.
   [[nodiscard]] bool hasEnded(unsigned transaction) const noexcept {
     return accumulator_.transactionNumber() != transaction;

@@ -250,6 +250,18 @@ bool TransactionDriver::onRecordFailed(const Error& error, bool leavesGap) {
   return core_.state() == TransactionState::Fatal;
 }
 
+std::optional<Error> TransactionDriver::onSendFailed(const Error& error, unsigned transaction) {
+  const MutexLock lock(mutex_);
+  // The number changes only under this lock. Checked earlier, the failure could make the next transaction abort.
+  if (accumulator_.transactionNumber() != transaction) return std::nullopt;
+  // Closed is fatal, and after a fatal error close() could no longer abort the transaction.
+  if (error.code() == ErrorCode::Closed) return error;
+
+  core_.onRecordFailed(error, /*leavesGap=*/false);
+  publish();
+  return core_.state() == TransactionState::Fatal ? error.asFatal() : error;
+}
+
 void TransactionDriver::onNewCluster() {
   const MutexLock lock(mutex_);
   core_.onNewCluster();

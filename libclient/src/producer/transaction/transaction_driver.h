@@ -54,6 +54,9 @@ class TransactionDriver {
   [[nodiscard]] bool addPartition(TopicPartition partition);
   /// Returns true if the producer is no longer usable.
   bool onRecordFailed(const Error& error, bool leavesGap);
+  /// Keeps the transaction with this number from committing without a record that entered no batch. Returns the error
+  /// for the record's callback, or nullopt if that transaction has ended.
+  [[nodiscard]] std::optional<Error> onSendFailed(const Error& error, unsigned transaction);
   void onNewCluster();
   void failPermanently(const Error& error);
 

@@ -93,5 +93,6 @@ void test_two_threads(void);
 void test_after_close(void);
 void test_transactional_offsets(void);
 void test_transaction_errors(void);
+void test_batch_in_one_transaction(void);
 
 #endif

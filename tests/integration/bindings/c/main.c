@@ -49,6 +49,7 @@ int main(int argc, char** argv) {
       {"after close", test_after_close},
       {"offsets in transactions", test_transactional_offsets},
       {"errors in transactions", test_transaction_errors},
+      {"a batch stays in its transaction", test_batch_in_one_transaction},
   };
   if (argc < 2) {
     fprintf(stderr, "usage: c_client SERVERS [KEY=VALUE...]\n");

@@ -111,3 +111,33 @@ void test_transaction_errors(void) {
   FAILS_AS(KLAMM_REQUEST_TIMED_OUT, 1, 0, 0, klamm_producer_init_transactions(producer, &error));
   klamm_producer_free(producer);
 }
+
+/* Does what another thread could do while a call is between two of its records. */
+static void begin_next(const klamm_delivery_t* delivery, void* producer) {
+  CHECK(delivery->error != NULL);
+  OK(klamm_producer_abort_transaction(*(klamm_producer_t**)producer, &error));
+  OK(klamm_producer_begin_transaction(*(klamm_producer_t**)producer, &error));
+}
+
+void test_batch_in_one_transaction(void) {
+  static const char zeros[2000] = {0};
+  const char* topic = new_name("batch");
+  create_topic(topic, 1);
+  klamm_config_t* config = config_with((const char*[]){"transactional.id", topic, "max.request.size", "1000", NULL});
+  klamm_producer_t* producer = NULL;
+  const klamm_producer_options_t options = {.struct_size = sizeof options, .on_delivery = begin_next, .user = &producer};
+  OK(klamm_producer_new(config, &options, &producer, &error));
+  klamm_config_free(config);
+  OK(klamm_producer_init_transactions(producer, &error));
+  OK(klamm_producer_begin_transaction(producer, &error));
+
+  /* The first record is too large, so its report comes inside the call. */
+  const klamm_producer_record_t records[] = {
+      {.struct_size = sizeof *records, .topic = topic, .value = zeros, .value_size = sizeof zeros},
+      {.struct_size = sizeof *records, .topic = topic}};
+  size_t sent = 0;
+  FAILS(KLAMM_ILLEGAL_STATE, klamm_producer_send_batch(producer, records, 2, &sent, &error));
+  CHECK(sent == 1);
+  OK(klamm_producer_commit_transaction(producer, &error));
+  klamm_producer_free(producer);
+}

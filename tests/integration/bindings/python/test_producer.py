@@ -12,6 +12,7 @@ import pytest
 
 import klamm
 from klamm import errors
+from klammtest.run import wait_until
 
 TOO_LARGE = b"x" * 2_000_000
 
@@ -123,6 +124,45 @@ def test_transactions(kafka):
             successor.init_transactions()
         assert failure.value.fatal
     assert kafka.values("t") == [b"kept"]
+
+
+@pytest.mark.parametrize("begins_in_transaction", [True, False])
+def test_a_slow_send_joins_no_later_transaction(kafka, begins_in_transaction):
+    def serialize(value):
+        if value == "late":  # another thread could do this meanwhile
+            if begins_in_transaction:
+                producer.abort_transaction()
+            producer.begin_transaction()
+        return value
+
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "a"}, value_serializer=serialize) as producer:
+        producer.init_transactions()
+        if begins_in_transaction:
+            producer.begin_transaction()
+        with pytest.raises(errors.TransactionAbortedError):
+            producer.send("t", "late")
+        producer.send("t", "next")
+        producer.commit_transaction()
+    assert kafka.values("t") == [b"next"]
+
+
+def test_a_send_that_runs_a_slow_callback_joins_no_later_transaction(kafka):
+    def on_delivery(*_):
+        producer.abort_transaction()
+        producer.begin_transaction()
+
+    def send():
+        producer.send("t", "aborted")
+
+    with klamm.Producer(kafka.client_config() | {"transactional.id": "a"}) as producer:
+        producer.init_transactions()
+        producer.begin_transaction()
+        producer.send("t", "aborted", on_delivery=on_delivery)
+        with pytest.raises(errors.TransactionAbortedError):
+            wait_until(send, "a send has run the callback")
+        producer.send("t", "next")
+        producer.commit_transaction()
+    assert kafka.values("t") == [b"next"]
 
 
 def test_the_records_of_a_failed_transaction_are_not_logged(kafka, caplog):
