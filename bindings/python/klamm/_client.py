@@ -30,7 +30,7 @@ T = TypeVar("T")
 P = ParamSpec("P")
 C = TypeVar("C", bound="Backend")
 EXIT_TIMEOUT = 10.0
-"""Seconds to close a client after Ctrl-C, or if the application did not."""
+"""Seconds to close a client after Ctrl-C, or one that the application left open, unless that is a producer."""
 _TURNS_TO_READ = 4  # of the loop, until a failure has reached a task that awaits it through wait_for() or the like
 _TOKEN_THREAD = "klamm-token"
 
@@ -315,11 +315,13 @@ class Backend(abc.ABC):
 @atexit.register
 def _close_all() -> None:
     """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
-    deadline = monotonic() + EXIT_TIMEOUT
     for backend in _open.copy():
         backend.prepare_exit()
-    for backend in sorted(_open.copy(), key=lambda backend: backend.kind != "producer"):
-        backend.abandon(max(deadline - monotonic(), 1), at_exit=True)
+    for closes_producers in (True, False):
+        deadline = monotonic() + EXIT_TIMEOUT  # the producers may wait for longer, and must not use up the others' time
+        for backend in _open.copy():
+            if (backend.kind == "producer") == closes_producers:
+                backend.abandon(max(deadline - monotonic(), 1), at_exit=True)
 
 
 def _on_worker_exit() -> None:

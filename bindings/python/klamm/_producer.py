@@ -26,6 +26,7 @@ import copy
 import dataclasses
 import math
 import operator
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeAlias
 
@@ -401,6 +402,10 @@ class ProducerBackend(Backend):
             self.mailbox.dispatch(False)
         await super().close(timeout)
 
+    def abandon(self, timeout: float = EXIT_TIMEOUT, at_exit: bool = False) -> None:
+        # A shorter wait than delivery.timeout.ms would lose records in a failover. But Ctrl-C must end the program.
+        super().abandon(timeout if at_exit and _ends_by_interrupt() else math.inf, at_exit)
+
     def _run_callbacks_before_close(self, timeout: float | None) -> float | None:
         """Lets the callbacks that are due send, as in Java, which runs them at once. Returns the remaining timeout."""
         driver, handle = self.check_usable()
@@ -426,7 +431,10 @@ class ProducerBackend(Backend):
         closed = driver.start(c.producer_close_async, self.handle, _arguments.millis("timeout", left))
         await driver.until(closed.is_done, 3)
         if not closed.is_done():
-            log.warning("the producer is closing, and still waits for the brokers to acknowledge its records")
+            log.warning(
+                "the producer is closing, and still waits for the brokers to acknowledge its records; "
+                "that can take until delivery.timeout.ms"
+            )
         await driver.result(closed)
 
     # ---- transactions
@@ -648,6 +656,11 @@ class Transaction:
         run(self.__aexit__(kind, error, traceback))
 
 
+def _ends_by_interrupt() -> bool:
+    """Says whether Ctrl-C ends the process. A worker of multiprocessing is still handling it when it exits."""
+    return isinstance(sys.exception() or getattr(sys, "last_value", None), KeyboardInterrupt)
+
+
 def _choose(partitioner: Partitioner, topic: str, key: object, count: int) -> int:
     if not isinstance(key, bytes | bytearray | memoryview | str | None):
         raise _arguments.wrong_type("key", "bytes, str or None", key)
@@ -705,8 +718,9 @@ class Producer(
 
     A delivery callback may send, unless it runs during a close or a commit: call flush() before those.
     In a forked child it reconnects, and leaves earlier records to the parent. A transactional one raises there.
-    If it is left open, it is flushed for up to 10 seconds at exit or when it is garbage-collected. That happens before
-    logging.shutdown(), so call atexit.register(handler.flush) if a logging handler buffers lines for Kafka.
+    If it is left open, it is closed at exit or when it is garbage-collected. That waits for its records for up to
+    delivery.timeout.ms, or 10 seconds if Ctrl-C ends the program. It happens before logging.shutdown(), so call
+    atexit.register(handler.flush) if a logging handler buffers lines for Kafka.
 
     Raises ConfigError for invalid settings. Its methods raise ClosedError after close().
     """

@@ -87,8 +87,35 @@ def test_a_worker_delivers_at_its_exit(kafka, tmp_path, start):
 
 def test_exit_reports_what_it_cannot_deliver(kafka):
     kafka.hold_requests("Produce")
-    output = script(kafka, "klamm._client.EXIT_TIMEOUT = 0; p = klamm.Producer(config); p.send('t', 'tea')")
+    settings = {"linger.ms": 0, "request.timeout.ms": 500, "delivery.timeout.ms": 500}
+    output = script(kafka, f"p = klamm.Producer(config | {settings}); p.send('t', 'tea')")
     assert "1 record was not delivered" in output
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "p = klamm.Producer(config); p.send('t', 'tea')",
+        "klamm.Producer(config).send('t', 'tea')",
+        "asyncio.run(klamm.aio.Producer(config).send('t', 'tea'))",
+    ],
+)
+def test_exit_waits_for_a_failover_and_says_so(kafka, text):
+    kafka.create_topic("t")
+    kafka.fail_requests("Produce", "NOT_LEADER_OR_FOLLOWER", count="all")
+    command = [sys.executable, "-c", source(kafka, f"klamm._client.EXIT_TIMEOUT = 0; {text}")]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as program:
+        assert any("still waits for the brokers" in line for line in program.stderr)
+        kafka.heal()
+        assert program.wait(100) == 0
+    assert kafka.values("t") == [b"tea"]
+
+
+def test_exit_after_ctrl_c_waits_only_briefly(kafka):
+    kafka.hold_requests("Produce")
+    text = "klamm._client.EXIT_TIMEOUT = 0; p = klamm.Producer(config); p.send('t', 'tea'); raise KeyboardInterrupt"
+    done = subprocess.run([sys.executable, "-c", source(kafka, text)], capture_output=True, text=True, timeout=25)
+    assert "1 record was not delivered" in done.stderr
 
 
 def test_exit_commits_no_unfinished_record(kafka, member, committed):
