@@ -26,6 +26,7 @@ import copy
 import dataclasses
 import math
 import operator
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeAlias
 
@@ -87,7 +88,6 @@ class ProducerBackend(Backend):
             raise errors.ConfigError(f"the setting {min(keys)} has no effect with partitioner=: remove one of them")
 
         self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic
-        self._transaction = 0  # counts commits and aborts
         self._in_transaction = False
         self.in_block = False
         self._close_deadline = math.inf  # for the sends of callbacks that close() runs first
@@ -138,7 +138,7 @@ class ProducerBackend(Backend):
         """Queues a record, or returns the argument for wait_and_send()."""
         topic = _arguments.instance("topic", record[0], str)
         deadline = monotonic() + self._max_block + _GRACE
-        waiter = _Waiter(record, sender, deadline, self._transaction, self._encoder)
+        waiter = _Waiter(record, sender, deadline, self.mailbox.transaction, self._encoder)
         # If the library has just refused the record, wait before the next attempt. If earlier sends to the topic are
         # waiting, this one must not overtake them.
         may_send = self._serialize(waiter) and not was_refused and topic not in self.waiting
@@ -172,10 +172,9 @@ class ProducerBackend(Backend):
                 return False
             waiter.record = topic, value, key, headers, _choose(self._partitioner, topic, key, count), *others
 
-        # If its transaction has ended while the record waited, it would become part of the next one. try_send() runs
-        # the due callbacks, which may end the transaction too, so run them before the check.
-        self.mailbox.dispatch(False)
-        if waiter.transaction != self._transaction:
+        # If its transaction has ended while the record waited, it would become part of the next one. try_send() makes
+        # the same check after it has run the due callbacks.
+        if waiter.transaction != self.mailbox.transaction:
             raise errors.TransactionAbortedError("the transaction ended while the record waited")
         # This returns False if the record would have to wait for metadata or buffer space.
         return _native.try_send(self.mailbox, waiter.sender, *waiter.record)
@@ -297,7 +296,7 @@ class ProducerBackend(Backend):
         except errors.KafkaError as error:
             # As in Java, the transaction must not commit without this record. The library never had it, so remember the
             # failure here. But a record of an earlier transaction must not make the current one fail.
-            if self._in_transaction and waiter.transaction == self._transaction:
+            if self._in_transaction and waiter.transaction == self.mailbox.transaction:
                 error.abortable, error.retriable = not error.fatal, False
                 self._failed_send = copy.copy(error)
             raise
@@ -403,6 +402,10 @@ class ProducerBackend(Backend):
             self.mailbox.dispatch(False)
         await super().close(timeout)
 
+    def abandon(self, timeout: float = EXIT_TIMEOUT, at_exit: bool = False) -> None:
+        # A shorter wait than delivery.timeout.ms would lose records in a failover. But Ctrl-C must end the program.
+        super().abandon(timeout if at_exit and _ends_by_interrupt() else math.inf, at_exit)
+
     def _run_callbacks_before_close(self, timeout: float | None) -> float | None:
         """Lets the callbacks that are due send, as in Java, which runs them at once. Returns the remaining timeout."""
         driver, handle = self.check_usable()
@@ -428,7 +431,10 @@ class ProducerBackend(Backend):
         closed = driver.start(c.producer_close_async, self.handle, _arguments.millis("timeout", left))
         await driver.until(closed.is_done, 3)
         if not closed.is_done():
-            log.warning("the producer is closing, and still waits for the brokers to acknowledge its records")
+            log.warning(
+                "the producer is closing, and still waits for the brokers to acknowledge its records; "
+                "that can take until delivery.timeout.ms"
+            )
         await driver.result(closed)
 
     # ---- transactions
@@ -468,6 +474,10 @@ class ProducerBackend(Backend):
 
         Raises IllegalStateError before init_transactions(), or if the last transaction has not ended.
         """
+        # A send that began outside a transaction must not join this one. The count comes first, because the library's
+        # call lets other threads run.
+        if not self._in_transaction:
+            self.mailbox.transaction += 1
         c.producer_begin_transaction(self.handle)
         self._running = None
         self._ending = None
@@ -533,12 +543,13 @@ class ProducerBackend(Backend):
         await self._end_transaction("abort_transaction")
 
     async def _end_transaction(self, name: str, timeout: float = math.inf) -> None:
-        # The first attempt increases _transaction, which makes the sends that still wait fail. A repeated call changes
-        # nothing here. _ending stays set until the library has succeeded, so that the next block can repeat a call that
-        # was interrupted or has timed out.
+        # The first attempt increases mailbox.transaction, which makes the sends that still wait fail. A repeated call
+        # changes nothing here. _ending stays set until the library has succeeded, so that the next block can repeat a
+        # call that was interrupted or has timed out.
         was_open = self._in_transaction
         if was_open:
-            self._transaction, self._ending, self._in_transaction = self._transaction + 1, name, False
+            self.mailbox.transaction += 1
+            self._ending, self._in_transaction = name, False
 
         try:
             await self._transact(name, timeout=timeout)
@@ -645,6 +656,11 @@ class Transaction:
         run(self.__aexit__(kind, error, traceback))
 
 
+def _ends_by_interrupt() -> bool:
+    """Says whether Ctrl-C ends the process. A worker of multiprocessing is still handling it when it exits."""
+    return isinstance(sys.exception() or getattr(sys, "last_value", None), KeyboardInterrupt)
+
+
 def _choose(partitioner: Partitioner, topic: str, key: object, count: int) -> int:
     if not isinstance(key, bytes | bytearray | memoryview | str | None):
         raise _arguments.wrong_type("key", "bytes, str or None", key)
@@ -702,8 +718,9 @@ class Producer(
 
     A delivery callback may send, unless it runs during a close or a commit: call flush() before those.
     In a forked child it reconnects, and leaves earlier records to the parent. A transactional one raises there.
-    If it is left open, it is flushed for up to 10 seconds at exit or when it is garbage-collected. That happens before
-    logging.shutdown(), so call atexit.register(handler.flush) if a logging handler buffers lines for Kafka.
+    If it is left open, it is closed at exit or when it is garbage-collected. That waits for its records for up to
+    delivery.timeout.ms, or 10 seconds if Ctrl-C ends the program. It happens before logging.shutdown(), so call
+    atexit.register(handler.flush) if a logging handler buffers lines for Kafka.
 
     Raises ConfigError for invalid settings. Its methods raise ClosedError after close().
     """
