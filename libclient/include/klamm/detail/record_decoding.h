@@ -5,7 +5,6 @@
 #include <klamm/detail/poll_result.h>
 #include <klamm/serializer.h>
 
-#include <algorithm>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -198,11 +197,11 @@ template <class T>
 [[gnu::always_inline]] inline void assignField(std::optional<T>& field, const std::byte* at, std::int32_t size) {
   if constexpr (!WireView<T>) {
     // Without the limit, each field would end up with the capacity of the largest that it ever held.
-    constexpr std::size_t kSpareBytes = 256;
+    constexpr std::size_t kSpareBytes = 2048;
     const auto length = static_cast<std::size_t>(size);
     if (field && size >= 0 && field->capacity() <= 2 * length + kSpareBytes) [[likely]] {
-      field->resize(length);
-      std::copy_n(reinterpret_cast<const typename T::value_type*>(at), length, field->data());
+      const auto* first = reinterpret_cast<const typename T::value_type*>(at);
+      field->assign(first, first + length);
       return;
     }
     field.reset();
