@@ -87,6 +87,14 @@ class TransactionToolsTest(ComparedTools):
             *words,
         )
 
+    def test_kafkas_consumers_read_open_transactions_by_default(self) -> None:
+        self.begin("live", True)
+        reading = ("--topic", "t", "--max-messages", 1)
+        self.assertEqual(self.output(our_tools, "console-consumer", *reading, "--from-beginning"), "live\n")
+        self.assertIn('"live"', self.output(our_tools, "verifiable-consumer", *reading, "--group-id", "g", "--verbose"))
+        figures = self.output(our_tools, "consumer-perf-test", "--topic", "t", "--num-records", 1, "--hide-header")
+        self.assertEqual(figures.split(", ")[4], "1")
+
     def test_inspects_and_ends_transactions(self):
         partition = ("--topic", "t", "--partition", 0)
         live, stray = self.begin("live", True), self.begin("stray-with-a-long-name", False)

@@ -297,7 +297,7 @@ const std::vector<KeyEffect> kKeyEffects = {
     {kConsumer, "group.id", "h", {"group.groupId"}},
     {kConsumer, "group.instance.id", "i", {"group.instanceId"}},
     {kConsumer, "heartbeat.interval.ms", "1", {"group.heartbeatInterval"}},
-    {kConsumer, "isolation.level", "read_committed", {"fetch.readCommitted"}},
+    {kConsumer, "isolation.level", "read_uncommitted", {"fetch.readCommitted"}},
     {kConsumer, "max.partition.fetch.bytes", "1", {"fetch.growthBudget", "fetch.partitionMaxBytes"}},
     {kConsumer, "group.protocol", "CONSUMER", {"group.protocol", "consumer.assignors"}},
     {kConsumer, "group.remote.assignor", "range", {"group.remoteAssignor"}, {{"group.protocol", "consumer"}}},

@@ -232,3 +232,12 @@ def test_a_transaction_finishes_records_only_if_it_commits(kafka, member, commit
             producer.send("t", b"unrelated")
         consumer.close()
     assert committed() == 0
+
+
+@pytest.mark.parametrize("settings", [{}, READING | {"isolation.level": "read_uncommitted"}])
+def test_the_loop_refuses_automatic_commits_and_uncommitted_input(
+    member: dict[str, object], settings: dict[str, object]
+) -> None:
+    with klamm.Consumer(member | settings, ["t"]) as consumer, klamm.Producer(member) as producer:
+        with pytest.raises(errors.ConfigError, match="enable.auto.commit=false"):
+            klamm.consume_transform_produce(consumer, producer, print)

@@ -25,7 +25,7 @@ class ParallelRun : public testing::Test {
  protected:
   ParallelRun() {
     send("first", 1);
-    admin.alterConsumerGroupOffsets("g", {{jobs, {.offset = 0}}}).all.get();  // auto.offset.reset stays "latest"
+    admin.alterConsumerGroupOffsets("g", {{jobs, {.offset = 0}}}).all.get();  // auto.offset.reset stays unset
   }
   void send(const std::string& value, std::int64_t timestamp = systemClock().wallMillis()) {
     producer.send({.topic = "jobs", .timestamp = timestamp, .key = "k", .value = value, .headers = {{"trace", "7"}}})
@@ -198,6 +198,8 @@ TEST_F(ParallelRun, AnExpiredOffsetSkipsNothingThatStillExists) {
 }
 
 TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
+  const AlterConfigOp century{.name = "retention.ms", .value = "3153600000000"};
+  admin.incrementalAlterConfigs({{{ConfigResource::Type::Topic, "jobs"}, {century}}}).all.get();
   send(std::string(1'048'400, 'x'));
   Parallel consumer(config, {.ordering = Ordering::None, .retry = {.attempts = 1}, .retryTopics = {24h * 93}});
   consumer.run({"jobs"}, [&](const auto& record) {
@@ -208,7 +210,7 @@ TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
   EXPECT_EQ(committed(), 2);
   const ConfigResource topic{ConfigResource::Type::Topic, "jobs.g.retry-8035200000"};
   EXPECT_THAT(admin.describeConfigs({topic}).values.at(topic).get(),
-              testing::Contains(testing::Field(&ConfigEntry::value, testing::Eq(std::string("8640000000")))));
+              testing::Contains(testing::Field(&ConfigEntry::value, testing::Eq(std::string("3161635200000")))));
 }
 
 TEST_F(ParallelRun, ANewGroupCommitsWhereItStartsAlsoInAQuietPartition) {
