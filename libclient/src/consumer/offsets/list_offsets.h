@@ -1,6 +1,7 @@
 #pragma once
 // Sends ListOffsets to partition leaders, for offset resets and application queries.
 
+#include <klamm/exceptions.h>
 #include <klamm/record.h>
 
 #include <cstdint>
