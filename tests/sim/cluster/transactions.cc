@@ -186,7 +186,7 @@ class Transactions::Reader {
  private:
   [[nodiscard]] Config config() {
     Config config = owner_.configOf("reader");
-    config.set("isolation.level", "read_committed").set("auto.offset.reset", "earliest");
+    config.set("auto.offset.reset", "earliest");  // read_committed is the default
     config.set("group.id", kGroup).set("enable.auto.commit", "false");
     config.set("max.partition.fetch.bytes", cluster_.onceIn(2) ? "200" : "1048576");
     return config.set("client.rack", fmt::format("rack{}", 1 + cluster_.below(cluster_.brokers())));

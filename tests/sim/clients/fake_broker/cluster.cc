@@ -108,6 +108,12 @@ void Cluster::addPartitions(const std::string& name, int more) {
   publish(std::move(next));
 }
 
+void Cluster::deleteRecords(const std::string& name, std::int64_t kept) {
+  for (const Partition& partition : image_->topic(name)->partitions)
+    partition.log->deleteBefore(partition.log->highWatermark() - kept);
+  world_.trace().logEvent("topic {} keeps only {} records in each partition", name, kept);
+}
+
 void Cluster::setMaxMessageBytes(const std::string& name, std::size_t bytes) {
   auto next = edit();
   const auto topic = next->topics.find(name);

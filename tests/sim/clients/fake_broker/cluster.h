@@ -44,6 +44,8 @@ class Cluster {
   void createTopic(const std::string& name, int partitions);
   void deleteTopic(const std::string& name);
   void addPartitions(const std::string& name, int more);
+  /// Keeps only the last `kept` records below each partition's high watermark.
+  void deleteRecords(const std::string& name, std::int64_t kept);
   void setMaxMessageBytes(const std::string& name, std::size_t bytes);
   void moveLeader(const std::string& topic, std::int32_t partition);
   void moveCoordinator();

@@ -74,6 +74,21 @@ void handleOffsetCommit(Broker& broker, const RequestPtr& request) {
   broker.respond(request, std::move(response));
 }
 
+using RequestedTopics = decltype(protocol::OffsetFetchRequest::OffsetFetchRequestGroup::topics)::value_type;
+
+/// Returns what a request without a list of topics asks for.
+RequestedTopics committedPartitions(const Group& group, const Image& image) {
+  RequestedTopics topics;
+  for (const auto& [partition, offset] : group.offsets) {
+    const Topic* topic = image.topic(partition.first);
+    if (topic == nullptr) continue;
+    if (topics.empty() || topics.back().topicId != topic->id)
+      topics.push_back({.name = topic->name, .topicId = topic->id});
+    topics.back().partitionIndexes.push_back(partition.second);
+  }
+  return topics;
+}
+
 void handleOffsetFetch(Broker& broker, const RequestPtr& request) {
   const auto body = request->body<protocol::OffsetFetchRequest>();
   if (!body) {
@@ -87,9 +102,9 @@ void handleOffsetFetch(Broker& broker, const RequestPtr& request) {
     auto& out = response.groups.emplace_back();
     out.groupId = requested.groupId;
     out.errorCode = error;
-    if (error != ErrorCode::None || !requested.topics) continue;
+    if (error != ErrorCode::None) continue;
     const Group& group = broker.cluster().groups().at(requested.groupId);
-    for (const auto& topic : *requested.topics) {
+    for (const auto& topic : requested.topics ? *requested.topics : committedPartitions(group, broker.image())) {
       auto& offsets = out.topics.emplace_back();
       offsets.name = topic.name;
       offsets.topicId = topic.topicId;

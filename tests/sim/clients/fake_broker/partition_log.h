@@ -55,7 +55,9 @@ class PartitionLog {
   /// Returns whole batches from the one containing `offset`, up to `limit` and `maxBytes`. With `atLeastOne`, the first
   /// batch may exceed `maxBytes`.
   [[nodiscard]] BufferChain read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const;
-  [[nodiscard]] std::int64_t start() const noexcept { return 0; }
+  [[nodiscard]] std::int64_t start() const noexcept { return start_; }
+  /// Moves the start forward. batches() keeps the older records, for the checks.
+  void deleteBefore(std::int64_t offset) noexcept { start_ = std::max(start_, offset); }
   [[nodiscard]] std::int64_t end() const noexcept { return end_; }
   [[nodiscard]] std::int64_t highWatermark() const noexcept { return highWatermark_; }
   [[nodiscard]] const std::vector<Batch>& batches() const noexcept { return batches_; }
@@ -80,6 +82,7 @@ class PartitionLog {
   std::set<std::uint32_t> outOfOrder_;            ///< checksums of rejected batches
   std::set<std::uint32_t> tooLarge_;              ///< the same
   std::map<std::int32_t, std::int64_t> deposed_;  ///< high watermarks by leader epoch
+  std::int64_t start_ = 0;
   std::int64_t end_ = 0;
   std::int64_t highWatermark_ = 0;
 };

@@ -64,6 +64,8 @@ void configureMember(Draw& draw, App& app) {
   choose(draw, app, "auto.commit.interval.ms", {"0", "100", "1000"});
 }
 
+}  // namespace
+
 void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name) {
   App& app = plan.apps.emplace_back();
   app.kind = kind;
@@ -78,8 +80,6 @@ void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name) {
     app.config["partition.assignment.strategy"] = {"cooperative-sticky", "cooperative-sticky"};
   if (plan.hasRacks) app.config["client.rack"] = {std::to_string(draw.between(1, plan.brokers)), ""};
 }
-
-}  // namespace
 
 void addApps(Draw& draw, Plan& plan) {
   const int writers = draw.between(1, 2);

@@ -6,6 +6,7 @@
 
 namespace klamm::sim {
 
+void addApp(Draw& draw, Plan& plan, AppKind kind, const std::string& name);
 /// Adds one or two writers, up to two readers, up to three group members and, rarely, an admin client.
 void addApps(Draw& draw, Plan& plan);
 /// Replaces everything but the writers with a group of processors.

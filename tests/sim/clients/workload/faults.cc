@@ -147,6 +147,10 @@ FaultActions actionsOf(Context& context, const Fault& fault) {
     case FaultKind::LowerLimit:
     case FaultKind::RejectRetry:
       return withLowerLimit(context, fault);
+    case FaultKind::Retention:
+      return {[&cluster, kept = static_cast<std::int64_t>(1 + bits % 20)] {
+        cluster.deleteRecords(Context::kTopic, kept);
+      }};
     case FaultKind::LowBandwidth:
       return withLowBandwidth(context, fault);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/clients/workload/apps.h"
+#include "sim/clients/workload/default_member.h"
 #include "sim/clients/workload/draw.h"
 #include "sim/clients/workload/node_faults.h"
 
@@ -156,6 +157,7 @@ std::span<const WorkloadSpec> workloadSpecs() {
       {.name = "floods", .weight = 10, .specialize = addFloods},
       {.name = "low-bandwidth", .weight = 2, .specialize = addLowBandwidth},
       {.name = "node-faults", .weight = 8, .specialize = addNodeFaults},
+      {.name = "new-group", .weight = 6, .specialize = addDefaultMembers},
       {.name = "processing", .weight = 2, .specialize = addProcessors},
       {.name = "processing-cooperative", .weight = 1, .isCooperative = true, .specialize = addProcessors},
   };

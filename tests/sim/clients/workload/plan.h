@@ -44,6 +44,8 @@ enum class FaultKind : std::uint8_t {
   LowerLimit,    ///< the topic's max.message.bytes drops for a while
   RejectRetry,   ///< the same, just after a larger batch is stored; its response is lost, and replication may stall
   LowBandwidth,  ///< all links become too slow for grown batches, but not for those of batch.size
+  // Only in plans with default members.
+  Retention,  ///< all but the newest records of each partition are deleted
 };
 inline constexpr std::size_t kCommonFaultKinds = static_cast<std::size_t>(FaultKind::NoMemory) + 1;
 
@@ -118,10 +120,11 @@ struct Plan {
   Millis minWriteTime{2000};      ///< writers write for at least this long
   /// If true, writers continue until the recovery deadline. Otherwise they stop as soon as everything works again.
   bool writesUntilDeadline = false;
-  bool hasFloods = false;      ///< writers sometimes send hundreds of KB at once
-  bool hasNodeFaults = false;  ///< see node_faults.h
-  bool hasProcessors = false;  ///< they replace all other consumers
-  bool isCooperative = false;  ///< the group's members keep their partitions during a rebalance
+  bool hasFloods = false;          ///< writers sometimes send hundreds of KB at once
+  bool hasNodeFaults = false;      ///< see node_faults.h
+  bool hasProcessors = false;      ///< they replace all other consumers
+  bool hasDefaultMembers = false;  ///< see default_member.h
+  bool isCooperative = false;      ///< the group's members keep their partitions during a rebalance
   std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};

@@ -126,7 +126,7 @@ void Processor::runOnce() {
     consumer.stop();
   });
   try {
-    consumer.run({Context::kTopic}, [this](const auto& record, Attempt& attempt) { handle(record, attempt); });
+    consumer.run({Context::kTopic}, [this](const auto& record, klamm::Attempt& attempt) { handle(record, attempt); });
   } catch (const std::exception& error) {
     // An injected refusal of a forwarded record must end the run. The next one continues at that record.
     const bool isRefused =
@@ -138,7 +138,7 @@ void Processor::runOnce() {
   while (!running_.empty()) world.sleep(Millis(100));  // deferred attempts outlive run()
 }
 
-void Processor::handle(const Consumer::Record& record, Attempt& attempt) {
+void Processor::handle(const Consumer::Record& record, klamm::Attempt& attempt) {
   const ProcessingHistory::Position position{record.partition, record.offset};
   const std::string lane = history_.laneOf(record.partition, record.key.value_or(""));
   history_.checkOrder(position);

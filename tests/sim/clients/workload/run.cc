@@ -7,6 +7,7 @@
 #include "sim/clients/workload/admin_app.h"
 #include "sim/clients/workload/budgets.h"
 #include "sim/clients/workload/context.h"
+#include "sim/clients/workload/default_member.h"
 #include "sim/clients/workload/faults.h"
 #include "sim/clients/workload/logs.h"
 #include "sim/clients/workload/member.h"
@@ -22,7 +23,8 @@ namespace {
 /// More than any run needs.
 constexpr std::chrono::minutes kLongest{30};
 
-void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing, const App& app) {
+void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing, StartHistory& starts,
+            const App& app) {
   switch (app.kind) {
     case AppKind::Writer:
       Writer(context, app).run();
@@ -33,7 +35,10 @@ void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing
       Reader(context, app).run();
       return;
     case AppKind::Member:
-      Member(context, app, group).run();
+      if (context.plan.hasDefaultMembers)
+        DefaultMember(context, app, starts).run();
+      else
+        Member(context, app, group).run();
       return;
     case AppKind::Admin:
       AdminApp(context, app).run();
@@ -44,12 +49,12 @@ void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing
   }
 }
 
-void startApps(Context& context, GroupHistory& group, ProcessingHistory& processing) {
+void startApps(Context& context, GroupHistory& group, ProcessingHistory& processing, StartHistory& starts) {
   for (const App& app : context.plan.apps) {
     if (app.kind == AppKind::Writer) ++context.activeWriters;
-    context.world.start(app.name, [&context, &group, &processing, &app] {
+    context.world.start(app.name, [&context, &group, &processing, &starts, &app] {
       try {
-        runApp(context, group, processing, app);
+        runApp(context, group, processing, starts, app);
       } catch (const std::exception& error) {
         context.reportViolation("an unexpected exception", fmt::format("{}: {}", app.name, error.what()));
       }
@@ -95,7 +100,8 @@ struct RunState {
         cluster(world, settingsOf(plan)),
         context{plan, world, cluster},
         group(context),
-        processing(context) {}
+        processing(context),
+        starts(context) {}
 
   static Cluster::Settings settingsOf(const Plan& plan) {
     return {.brokers = plan.brokers,
@@ -111,6 +117,7 @@ struct RunState {
   Context context;
   GroupHistory group;
   ProcessingHistory processing;
+  StartHistory starts;
 };
 
 void checkEnd(Context& context, GroupHistory& group, World::StopReason end) {
@@ -146,13 +153,13 @@ void countTooLarge(const Cluster& cluster, Report& report) {
 Report runOnce(const Plan& plan, Trace::Listener listener) {
   keepMemory();
   auto state = std::make_unique<RunState>(plan, std::move(listener));
-  auto& [world, cluster, context, group, processing] = *state;
+  auto& [world, cluster, context, group, processing, starts] = *state;
   world.yieldOnceIn(plan.yieldOnceIn);
   cluster.createTopic(Context::kTopic, plan.partitions);
   scheduleFaults(context);
   watchRequests(context);
   watchFrozenBroker(context);
-  startApps(context, group, processing);
+  startApps(context, group, processing, starts);
   World::StopReason end = world.run(kLongest);
   if (end == World::StopReason::AllDone && !context.isOver()) {  // the last records are still in flight
     world.start("network", [&world = world] { world.sleep(seconds(1)); });
