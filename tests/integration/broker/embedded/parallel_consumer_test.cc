@@ -198,9 +198,9 @@ TEST_F(ParallelRun, AnExpiredOffsetSkipsNothingThatStillExists) {
 }
 
 TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
-  const AlterConfigOp century{.name = "retention.ms", .value = "3153600000000"};
-  admin.incrementalAlterConfigs({{{ConfigResource::Type::Topic, "jobs"}, {century}}}).all.get();
   send(std::string(1'048'400, 'x'));
+  const AlterConfigOp oneDay{.name = "retention.ms", .value = "86400000"};
+  admin.incrementalAlterConfigs({{{ConfigResource::Type::Topic, "jobs"}, {oneDay}}}).all.get();
   Parallel consumer(config, {.ordering = Ordering::None, .retry = {.attempts = 1}, .retryTopics = {24h * 93}});
   consumer.run({"jobs"}, [&](const auto& record) {
     if (record.offset == 0) return;
@@ -210,7 +210,7 @@ TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
   EXPECT_EQ(committed(), 2);
   const ConfigResource topic{ConfigResource::Type::Topic, "jobs.g.retry-8035200000"};
   EXPECT_THAT(admin.describeConfigs({topic}).values.at(topic).get(),
-              testing::Contains(testing::Field(&ConfigEntry::value, testing::Eq(std::string("3161635200000")))));
+              testing::Contains(testing::Field(&ConfigEntry::value, testing::Eq(std::string("8640000000")))));
 }
 
 TEST_F(ParallelRun, ANewGroupCommitsWhereItStartsAlsoInAQuietPartition) {
