@@ -25,7 +25,7 @@ class ParallelRun : public testing::Test {
  protected:
   ParallelRun() {
     send("first", 1);
-    admin.alterConsumerGroupOffsets("g", {{jobs, {.offset = 0}}}).all.get();  // auto.offset.reset stays "latest"
+    admin.alterConsumerGroupOffsets("g", {{jobs, {.offset = 0}}}).all.get();  // auto.offset.reset stays unset
   }
   void send(const std::string& value, std::int64_t timestamp = systemClock().wallMillis()) {
     producer.send({.topic = "jobs", .timestamp = timestamp, .key = "k", .value = value, .headers = {{"trace", "7"}}})
@@ -199,6 +199,8 @@ TEST_F(ParallelRun, AnExpiredOffsetSkipsNothingThatStillExists) {
 
 TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
   send(std::string(1'048'400, 'x'));
+  const AlterConfigOp oneDay{.name = "retention.ms", .value = "86400000"};
+  admin.incrementalAlterConfigs({{{ConfigResource::Type::Topic, "jobs"}, {oneDay}}}).all.get();
   Parallel consumer(config, {.ordering = Ordering::None, .retry = {.attempts = 1}, .retryTopics = {24h * 93}});
   consumer.run({"jobs"}, [&](const auto& record) {
     if (record.offset == 0) return;
