@@ -317,6 +317,17 @@ TEST_F(ClientLogs, NameAQuota) {
   EXPECT_EQ(warnings_.size(), 1U);
 }
 
+TEST_F(ClientLogs, TellAThrottledConsumerOfTheLargestBatchThatItCanGet) {
+  play([&] {
+    Reader reader(config());
+    reader.assign({{"orders", 0}});
+    read(reader, 1);
+    leader().condition = {.throttleOnceIn = 1, .throttleFor = Millis(2000)};
+    read(reader, 30);
+  });
+  expectWarning("cannot use the full speed of ... never returns a batch larger than ten seconds of that quota");
+}
+
 TEST_F(ClientLogs, ExplainALostMembership) {
   play([&] {
     Reader reader(member().set("max.poll.interval.ms", 10'000));

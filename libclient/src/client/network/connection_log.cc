@@ -16,6 +16,12 @@ bool waitsForGroup(protocol::ApiKey api) noexcept {
   return api == protocol::ApiKey::JoinGroup || api == protocol::ApiKey::SyncGroup;
 }
 
+/// A reader that meets such a batch stops there, and this warning is the only sign.
+const char* throttleCause(protocol::ApiKey api) noexcept {
+  if (api != protocol::ApiKey::Fetch && api != protocol::ApiKey::ShareFetch) return "the client exceeds its quota";
+  return "the client exceeds its quota, and Apache Kafka never returns a batch larger than ten seconds of that quota";
+}
+
 std::string requestSubject(const std::string& address, protocol::ApiKey api) {
   return fmt::format("{} from {}", protocol::apiInfo(api).name, address);
 }
@@ -73,7 +79,7 @@ void ConnectionLog::onResponse(const std::string& address, protocol::ApiKey api,
   if (!responses_.isEmpty()) responses_.succeed(StallLog::Subject(requestSubject(address, api)), now);
   if (throttle > Millis(0)) {
     throttledUntil_ = std::max(throttledUntil_, now + throttle);
-    throttles_.fail(broker, {ErrorCode::None, "the client exceeds its quota"}, now + throttle, {.since = now});
+    throttles_.fail(broker, {ErrorCode::None, throttleCause(api)}, now + throttle, {.since = now});
   } else if (now > throttledUntil_ + StallLog::kWarnAfter) {  // even a throttled client gets some responses at once
     throttles_.succeed(broker, now);
   }
