@@ -82,30 +82,23 @@ TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldR
     auto call = network.find<Fetch>();
     call.respond({.throttleTimeMs = throttleMs});
     poll();
+    EXPECT_EQ(call.request.maxWaitMs > 0, call.request.shareAcquireMode == 1);
     return call.request.shareAcquireMode == 1;
   };
-  EXPECT_TRUE(isStrict(100));
-  for (int second = 5; second <= 15; second += 5) {
-    ASSERT_TRUE(hasNoPendingRequest()) << "other workers have used up the quota";
+  int seconds = 0;
+  const auto waitFiveSeconds = [&] {
     loop.advance(Millis(5000));
+    seconds += 5;
     assign({0});
     poll();
-  }
-  ASSERT_TRUE(isStrict(0)) << "without a backlog, the limit has cost nothing";
-  respondToFetch(makeBatch({.count = 5}), {{0, 0, 1}});
-  EXPECT_EQ(poll(), "0");
-  poll();
+  };
   EXPECT_TRUE(isStrict(100));
-  for (int second = 5; second <= 615; second += 5) {
-    loop.advance(Millis(5000));
-    assign({0});
-    poll();
-    if (second <= 25 && second != 15)
-      ASSERT_TRUE(hasNoPendingRequest()) << "the quota is still used up";
-    else
-      ASSERT_FALSE(isStrict(second == 15 ? 100 : 0)) << second;
-  }
-  EXPECT_TRUE(isStrict(0));
+  while (hasNoPendingRequest() && seconds < 120) waitFiveSeconds();
+  EXPECT_GE(seconds, 45) << "the withheld records are still locked, or the quota is used up";
+  ASSERT_LE(seconds, 105);
+  while (seconds < 700 && (hasNoPendingRequest() || !isStrict(0))) waitFiveSeconds();
+  EXPECT_GE(seconds, 600);
+  EXPECT_LE(seconds, 630);
 }
 
 TEST_F(ShareConsumerTest, AcquiresOnlyForAPollThatFindsNothing) {

@@ -24,8 +24,6 @@ namespace {
 constexpr std::int32_t kClosingShareEpoch = -1;
 constexpr std::int8_t kBatchOptimizedMode = 0;
 constexpr std::int8_t kRecordLimitMode = 1;
-constexpr std::chrono::minutes kThrottleMemory{10};
-constexpr std::chrono::seconds kQuotaWindow{11};  ///< the default of quota.window.num times quota.window.size.seconds
 
 /// Returns true if the broker has lost the session, disagrees about its epoch, or has no room to open it.
 bool endsShareSession(ErrorCode code) {
@@ -177,15 +175,15 @@ protocol::ShareFetchRequest ShareSession::makeFetchRequest(Goal goal) {
   auto request = startRequest<protocol::ShareFetchRequest>(added);
   KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
-  // A recent throttle suspends the strict limit; see adaptToQuota().
-  const bool locksWholeBatches = settings_.acquireMode == AcquireMode::BatchOptimized || withheldAt_;
+  // A recent throttle suspends the strict limit; see QuotaPacer.
+  const bool locksWholeBatches = settings_.acquireMode == AcquireMode::BatchOptimized || pacer_.isPacing();
   request.shareAcquireMode = locksWholeBatches ? kBatchOptimizedMode : kRecordLimitMode;
   request.maxBytes = 0;
   inFlightGoal_ = goal;
 
   // With limits of 0, the request only updates the session, and acquires nothing.
   if (goal != Goal::Records) return request;
-  request.maxWaitMs = static_cast<std::int32_t>(settings_.fetchMaxWait.count());
+  request.maxWaitMs = pacer_.isPacing() ? 0 : static_cast<std::int32_t>(settings_.fetchMaxWait.count());
   request.minBytes = settings_.fetchMinBytes;
   request.maxBytes = settings_.fetchMaxBytes;
   KLAMM_CHECK(maxRecords_ > 0 && maxRecords_ <= settings_.maxPollRecords);
@@ -250,24 +248,18 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
     // The broker responds at once while a partition has an error, so fetching again would be a busy loop. But if other
     // partitions have records, they must not be slowed down.
     if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
-    if (inFlightGoal_ == Goal::Records) adaptToQuota(!out.acquired.empty(), response->throttleTimeMs > 0, now);
+    if (inFlightGoal_ == Goal::Records) adaptToQuota(out, response->throttleTimeMs > 0, now);
   }
   finishSent(out);
 }
 
-/// Apache Kafka uses up a delivery of the records that a throttle withholds. A strict limit would keep exceeding the
-/// quota, because each fetch brings its whole batch again. So wait until the broker has forgotten those fetches, which
-/// takes longer than its throttle, and then use Java's mode. That mode waits too, since redeliveries come in small
-/// parts. An idle worker only waits: others have used up its quota, and its jobs may be too slow for whole batches.
-void ShareSession::adaptToQuota(bool hasRecords, bool isThrottled, TimePoint now) noexcept {
-  // Only a throttled response without records may have withheld some. A mode that the user has set is obeyed.
-  if (hasRecords || !isThrottled) {
-    isIdle_ = !hasRecords;
-  } else if (settings_.acquireMode == AcquireMode::Unset) {
-    fetchRetryAt_ = now + kQuotaWindow;
-    if (!isIdle_) withheldAt_ = now;
-  }
-  if (withheldAt_ && now - *withheldAt_ >= kThrottleMemory) withheldAt_.reset();
+void ShareSession::adaptToQuota(const ShareResults& fetched, bool isThrottled, TimePoint now) noexcept {
+  // A mode that the user has set is obeyed.
+  if (settings_.acquireMode != AcquireMode::Unset) return;
+  // Only a throttled response without records may have withheld some.
+  const Duration pause = isThrottled && fetched.acquired.empty() ? pacer_.onWithheld(now, systemRandom())
+                                                                 : pacer_.onFetched(fetched.bytes, now, systemRandom());
+  fetchRetryAt_ = std::max(fetchRetryAt_, now + pause);
 }
 
 void ShareSession::readPartitions(protocol::ShareFetchResponse& response, ShareResults& out) {

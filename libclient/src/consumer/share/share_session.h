@@ -13,6 +13,7 @@
 #include "client/metadata/metadata.h"
 #include "consumer/share/acknowledgements.h"
 #include "consumer/share/acquired_partition.h"
+#include "consumer/share/quota_pacer.h"
 #include "consumer/share/share_settings.h"
 #include "protocol/78_share_fetch.h"
 #include "protocol/79_share_acknowledge.h"
@@ -75,7 +76,7 @@ class ShareSession {
   /// Advances or ends the session. Returns the error of the whole request.
   template <class Response>
   [[nodiscard]] Error finishRequest(const Result<Response>& response, ShareResults& out);
-  void adaptToQuota(bool hasRecords, bool isThrottled, TimePoint now) noexcept;
+  void adaptToQuota(const ShareResults& fetched, bool isThrottled, TimePoint now) noexcept;
   void readPartitions(protocol::ShareFetchResponse& response, ShareResults& out);
   void readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
                      std::int32_t lockTimeoutMs, ShareResults& out);
@@ -99,8 +100,7 @@ class ShareSession {
   std::deque<Acknowledgements> queued_;
   std::multimap<SharePartitionId, Acknowledgements> sent_;  ///< in the request in flight
   std::uint32_t failures_ = 0;                              ///< in a row
-  bool isIdle_ = true;                                      ///< the last fetch that was not withheld had no records
-  std::optional<TimePoint> withheldAt_;  ///< when a throttle last withheld records, if that was recently
+  QuotaPacer pacer_;
   TimePoint fetchRetryAt_ = {};
   TimePoint acknowledgeRetryAt_ = {};
 };
