@@ -131,6 +131,7 @@ class ConsumerBackend(Backend):
         if not self.blocks:  # the library cannot wait for a coroutine here
             if not listeners.is_caller():
                 await self.driver.until(listeners.is_idle_or_closed)
+                self.reader.was_poll_cancelled = False
                 self.reader.rewind()
                 if partitions := self.assignment():
                     listeners.notify("on_partitions_revoked", partitions, may_extend=False)
@@ -331,6 +332,8 @@ class ConsumerBackend(Backend):
                 refused = Call()
                 refused.fail(errors.RebalanceInProgressError(_LISTENER_IS_RUNNING))
                 self.reader.commits.append((refused, on_commit))
+            else:
+                log.warning(_LISTENER_IS_RUNNING)
             return
         arguments = (self.handle, self._to_commit(checked))
         if on_commit is None:
@@ -579,7 +582,8 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
         """Returns up to max.poll.records records, like Java's poll().
 
         It finishes the records that the last loop has reached, and returns the others again. It finishes the whole
-        last list if no loop has begun on it, if one is still running, or with enable.auto.commit=false.
+        last list if no loop has begun on it, if one is running on another thread or task, or with
+        enable.auto.commit=false. A loop of the caller that is still open gets no further records.
 
         Returns an empty list after `timeout` seconds; None has no limit. Also runs rebalances and the automatic commit.
 

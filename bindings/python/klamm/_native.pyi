@@ -199,7 +199,8 @@ class Cursor:
         """Each step takes a record, and calls `decode`. Without a result, it calls `wait`, and then stops."""
 
 class Marks:
-    is_indexed: bool
+    indexed: int  # each step of an iterator sets it to 0
+    generation: int  # changing it ends the iterators that exist
     @property
     def reached(self) -> int:
         """The number of items that the furthest iterator has returned."""

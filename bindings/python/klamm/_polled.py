@@ -3,6 +3,8 @@
 The rules are those of the library's UnfinishedRecords, which cannot see a loop over Python's copies of the records.
 """
 
+import asyncio
+import threading
 from collections.abc import Iterator, Sequence
 from typing import Any, TypeAlias
 
@@ -11,18 +13,41 @@ from ._native import ConsumerRecord, Marks
 Taken: TypeAlias = tuple[ConsumerRecord, ...]  # records as the library has returned them, before any deserializer
 
 
+def _caller() -> object:
+    """Identifies the task that is running, or else the thread."""
+    loop = asyncio._get_running_loop()
+    return (loop and asyncio.current_task(loop)) or threading.get_ident()
+
+
 class PolledList(list[ConsumerRecord[Any, Any]]):
     """The records of one poll. A loop finishes each record when it asks for the next."""
 
-    __slots__ = ("_marks",)
+    __slots__ = ("_marks", "_looper")
     _marks: Marks
+    _looper: object  # the caller that has begun the last loop
 
     def __iter__(self) -> Iterator[ConsumerRecord[Any, Any]]:
+        self._looper = _caller()
         return self._marks.iterate(self)
 
     def __getitem__(self, index: Any) -> Any:
-        self._marks.is_indexed = True
-        return super().__getitem__(index)
+        found = super().__getitem__(index)
+        self._marks.indexed += len(found) if isinstance(index, slice) else 1
+        return found
+
+    # A list's own forms of these read the records without a trace, so close() would repeat them all.
+
+    def __reversed__(self) -> Iterator[ConsumerRecord[Any, Any]]:
+        return reversed(self.copy())
+
+    def __add__(self, other: Any) -> Any:
+        return self.copy() + other
+
+    def __radd__(self, other: Any) -> Any:
+        return other + self.copy()
+
+    def copy(self) -> Any:
+        return self[:]
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)
@@ -37,10 +62,17 @@ class LastPoll:
         self.records._marks = self._marks
 
     def left_at_next_poll(self) -> Taken:
-        # A loop that is still running, as on another thread, would get its remaining records twice. A program that only
-        # counts its records would get them for ever.
+        # A loop that is still running on another thread or task would get its remaining records twice. The caller's own
+        # iterator proves nothing, because a variable can keep a generator long after its loop has failed.
         marks = self._marks
-        return () if marks.iterators or not marks.reached else self._after(marks.reached)
+        if marks.iterators and self.records._looper != _caller():
+            return ()
+        # A program that only counts its records would get them for ever.
+        return () if not marks.reached or self._is_finished_by_index() else self._after(marks.reached)
+
+    def end_loops(self) -> None:
+        """Ends the iterators that exist, because a poll returns their remaining records."""
+        self._marks.generation += 1
 
     def left_at_acknowledgement(self) -> Taken:
         """For a share consumer's commit, after which the loop may go on."""
@@ -52,9 +84,14 @@ class LastPoll:
         # commit them.
         if is_unwinding and marks.reached == marks.passed:
             return self._taken
-        if marks.reached:
-            return self._after(marks.passed)
-        return () if marks.is_indexed else self._taken
+        if self._is_finished_by_index() or not self.records:  # pop() may have emptied it
+            return ()
+        return self._after(marks.passed) if marks.reached else self._taken
+
+    def _is_finished_by_index(self) -> bool:
+        """A glance at one record, as for a log line, must not finish those that a loop has left."""
+        marks = self._marks
+        return marks.indexed > 0 and (not marks.reached or marks.reached + marks.indexed >= len(self.records))
 
     def _after(self, count: int) -> Taken:
         """Goes by identity, because the application may have sorted or filtered the list before its loop."""

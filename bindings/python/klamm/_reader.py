@@ -4,9 +4,10 @@
                                                          ^ the library's position
 
 The records that were handed out last are `unfinished`. Asking for more finishes those that the application's loop has
-reached, and puts back the others, so the library may commit its positions during any poll. Records are `taken` only inside a poll, while they are deserialized, or if Ctrl-C has
-interrupted that. A record that is `put back` returns to the library's buffer, and the position moves back to it. It is
-`blocked` if that happened because its deserializer has raised an error or waits for a schema.
+reached, and puts back the others, so the library may commit its positions during any poll. Records are `taken` only
+inside a poll, while they are deserialized, or if Ctrl-C has interrupted that. A record that is `put back` returns to
+the library's buffer, and the position moves back to it. It is `blocked` if that happened because its deserializer has
+raised an error or waits for a schema.
 
 This is the poll() of Java's KafkaConsumer, built from calls that never block. It runs on the application's thread, or
 in a task of klamm.aio. There, a rebalance listener may be a coroutine, which runs in a task of its own after the
@@ -89,6 +90,7 @@ class Reader:
         self.follows_loop = backend.config.get("enable.auto.commit", "").strip().lower() not in ("false", "f", "0")
         self._backend, self._decoder = backend, decoder
         self._last: LastPoll | None = None  # has the unfinished records, if poll() has returned them as a list
+        self.was_poll_cancelled = False  # during a listener, and nothing has waited for the listeners since
         self._thread: int | None = None  # that of the running poll
         self._blocked: tuple[ConsumerRecord, Exception] | None = None  # was put back, with what the decoder has raised
 
@@ -173,7 +175,8 @@ class Reader:
         return {key: at for key, at in offsets.items() if at.offset < now.get(key, at).offset}
 
     def _put_back_unreached(self) -> None:
-        if unreached := self.unreached():
+        if self._last and (unreached := self.unreached()):
+            self._last.end_loops()
             c.consumer_put_back(self._backend.handle, _library.partition_list(unreached))
         self.cursor.unfinished, self._last = (), None
 
@@ -274,7 +277,7 @@ class Reader:
             raise errors.ConcurrentModificationError("the consumer is already being polled")
 
         try:
-            self._thread, cursor.is_ready = threading.get_ident(), False
+            self._thread, cursor.is_ready, self.was_poll_cancelled = threading.get_ident(), False, False
             self.finish_transacted()
             # Ctrl-C has interrupted the last poll before it handed these out. Taking more would skip them.
             if cursor.taken:
@@ -323,7 +326,7 @@ class Reader:
             # A cancellation, as by wait_for(), must not end the poll during a listener either. It is delayed below.
             if self._may_end_poll():
                 raise
-            cancellation = error
+            cancellation, self.was_poll_cancelled = error, True
         finally:
             self._thread = None
 
@@ -337,8 +340,8 @@ class Reader:
     def has_orphaned_listener(self) -> bool:
         """Returns true if the listener of a cancelled poll is still running, and the caller is not part of it."""
         listeners = self.listeners
-        return not (
-            self._thread is not None or listeners.is_idle() or listeners.is_inside() or self._backend.is_closing
+        return self.was_poll_cancelled and not (
+            listeners.is_idle() or listeners.is_inside() or self._backend.is_closing
         )
 
     def raise_for_cancelled_poll(self) -> None:

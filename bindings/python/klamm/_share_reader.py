@@ -160,7 +160,9 @@ class ShareReader:
                 if not has_outcome:
                     raise errors.IllegalStateError(f"acknowledge {_name(*key)} before you ask for more records")
             self._held = {}
-        if left := self._finish(handle, self._last.left_at_next_poll() if self._last else ()):
+        last = self._last
+        if (left := self._finish(handle, last.left_at_next_poll() if last else ())) and last:
+            last.end_loops()
             self._records, self._next, self._due = left + self._records[self._next :], 0, None
         self._due, self._last = None, None
         return handle

@@ -2,15 +2,14 @@
 
 typedef struct {
   PyObject ob_base;
-  Py_ssize_t reached, passed, iterators;
-  char is_indexed;
+  Py_ssize_t reached, passed, iterators, indexed, generation;
 } Marks;
 
 typedef struct {
   PyObject ob_base;
   Marks* marks;
   PyObject* list; /* NULL once the loop has ended */
-  Py_ssize_t next;
+  Py_ssize_t next, generation;
 } Iterator;
 
 static PyTypeObject* iterator_type;
@@ -21,6 +20,7 @@ static PyObject* marks_iterate(Marks* self, PyObject* list) {
   if (iterator == NULL) return NULL;
   iterator->marks = (Marks*)Py_NewRef((PyObject*)self);
   iterator->list = Py_NewRef(list);
+  iterator->generation = self->generation;
   self->iterators++;
   return (PyObject*)iterator;
 }
@@ -34,13 +34,14 @@ static PyObject* iterator_next(Iterator* self) {
   if (self->list == NULL) return NULL;
   Marks* marks = self->marks;
   if (marks->passed < self->next) marks->passed = self->next;
-  if (self->next >= Py_SIZE(self->list)) {
+  if (self->next >= Py_SIZE(self->list) || self->generation != marks->generation) {
     end_loop(self);
     return NULL;
   }
   PyObject* record = PyList_GetItem(self->list, self->next);
   self->next++;
   if (marks->reached < self->next) marks->reached = self->next;
+  marks->indexed = 0;
   Py_INCREF(record);
   return record;
 }
@@ -61,7 +62,8 @@ bool add_marks(PyObject* module) {
   static PyMemberDef members[] = {{"reached", T_PYSSIZET, offsetof(Marks, reached), READONLY, NULL},
                                   {"passed", T_PYSSIZET, offsetof(Marks, passed), READONLY, NULL},
                                   {"iterators", T_PYSSIZET, offsetof(Marks, iterators), READONLY, NULL},
-                                  {"is_indexed", T_BOOL, offsetof(Marks, is_indexed), 0, NULL},
+                                  {"indexed", T_PYSSIZET, offsetof(Marks, indexed), 0, NULL},
+ {"generation", T_PYSSIZET, offsetof(Marks, generation), 0, NULL},
                                   {0}};
   static PyMethodDef methods[] = {{"iterate", METHOD(marks_iterate), METH_O, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_new, PyType_GenericNew},

@@ -29,8 +29,8 @@ struct LoopAccess;
 /// A record is *finished* when an iterator has moved past it. Automatic commits cover only finished records, so a
 /// `break` or an exception leaves the record in hand unfinished. The next poll finishes that record, and returns those
 /// that no iterator has reached. It finishes all of them instead if an iterator still exists, as on another thread, or
-/// if none has reached a record and no exception has destroyed the result. If you only jump to records, as with
-/// `begin()[i]`, all are finished. With enable.auto.commit=false, iterating has no effect.
+/// if none has reached a record and no exception has destroyed the result. If you go through the records by jumps, as
+/// with `begin()[i]` or in reverse, all are finished. With enable.auto.commit=false, iterating has no effect.
 ///
 /// An iterator returns references that live as long as this object. You may move out a key or value, unless both are
 /// text or bytes. If both are views, it builds each record on access and returns it by value, and

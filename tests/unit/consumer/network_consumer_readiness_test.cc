@@ -267,6 +267,20 @@ TEST(UnfinishedRecords, ThePollsOfAnAsynchronousCloseDoNotFinishTheRecordInHand)
   EXPECT_EQ(member.broker.committed[kT0].offset, 1);
 }
 
+TEST(UnfinishedRecords, AStoppedCoroutineCommitsNothingThatItHasOnlyGathered) {
+  for (const bool hasEnded : {false, true}) {
+    LoopMember member(/*autoCommit=*/true);
+    member.produce(2);
+    detail::SharedResult out;
+    ASSERT_FALSE(member.backend->poll(0ms, out, {.isAsync = true}));
+    ConsumerRecords<BytesView, BytesView> records(std::move(out));
+    ASSERT_EQ(std::ranges::distance(records.begin(), records.end()), 2);
+    if (hasEnded) records = {};
+    member.backend.reset();
+    EXPECT_EQ(member.broker.committed[kT0].offset, hasEnded ? 2 : 0);
+  }
+}
+
 TEST(UnfinishedRecords, TheDescriptorSignalsTheRecordsThatALoopHasLeft) {
   LoopMember member(/*autoCommit=*/true);
   member.produce(2);

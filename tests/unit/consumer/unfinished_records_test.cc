@@ -253,7 +253,15 @@ TEST_F(LoopOverStrings, IndexingFinishesTheResultUnlessThereIsALoop) {
   const auto records = start();
   EXPECT_EQ(std::prev(records.end())->partition, 1);
   leaveAt(records, 1);
+  EXPECT_EQ(std::prev(records.end())->partition, 1);
   EXPECT_EQ(close(), "1 0");
+}
+
+TEST_F(LoopOverStrings, ALoopThatGoesOnByJumpsRepeatsNothing) {
+  const auto records = start();
+  for (auto chunk = records.begin(); chunk != records.end(); chunk += 2)
+    EXPECT_EQ(std::count_if(chunk, chunk + 2, [](const auto& record) { return record.offset >= 0; }), 2);
+  EXPECT_EQ(nextPoll(), "");
 }
 
 TEST_F(LoopOverStrings, AStringLivesAsLongAsItsResult) {

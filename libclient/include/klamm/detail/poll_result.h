@@ -18,8 +18,7 @@ namespace klamm::detail {
 enum class ResultUse : std::uint8_t {
   InTransit,  ///< the application has not seen it yet, as while Asio holds it
   Seen,
-  Indexed,  ///< the application has jumped to a record, so it does not go through them in order
-  Thrown,   ///< an exception has destroyed it
+  Thrown,  ///< an exception has destroyed it
 };
 
 /// Where a record lies in its partition. Threading: value type.
@@ -39,10 +38,10 @@ struct PollResult {
   bool isAsync = false;                  ///< see PollOptions::isAsync
   int exceptionsAtPoll = 0;
   std::atomic<ResultUse> use = ResultUse::Seen;
+  std::atomic<std::size_t> indexed = 0;       ///< counts the records reached by a jump since the last step of a loop
   std::atomic<std::uint64_t> references = 0;  ///< the sum of kHolder and kIterator for each ResultReference
 
   void noteSeen() noexcept { changeUse(ResultUse::InTransit, ResultUse::Seen); }
-  void noteIndexed() noexcept { use.store(ResultUse::Indexed, std::memory_order_relaxed); }
   void noteDestroyed() noexcept {
     if (std::uncaught_exceptions() > exceptionsAtPoll) changeUse(ResultUse::Seen, ResultUse::Thrown);
   }
@@ -100,6 +99,7 @@ class LoopCursor {
     skipEmptyPartitions();
   }
 
+  [[nodiscard]] bool leavesMarks() const noexcept { return partition_ != nullptr; }
   void reach() const noexcept {
     if (partition_ != nullptr) partition_->loop.reached.raise(index_ + 1);
   }

@@ -5,6 +5,7 @@
 #include <klamm/detail/poll_result.h>
 #include <klamm/detail/record_decoding.h>
 
+#include <atomic>
 #include <compare>
 #include <concepts>
 #include <cstddef>
@@ -16,7 +17,7 @@
 namespace klamm::detail {
 
 /// An iterator over records that are in memory. A jump ends its marks, because the records that it has skipped may be
-/// handled earlier, later or never. Threading: one thread.
+/// handled earlier, later or never. It then only counts the records that it shows. Threading: one thread.
 template <class Record>
 class ArrayIterator {
  public:
@@ -36,6 +37,10 @@ class ArrayIterator {
 
   reference operator*() const noexcept {
     loop_.reach();
+    if (loop_.leavesMarks()) [[likely]]
+      result_->indexed.store(0, std::memory_order_relaxed);
+    else
+      result_->indexed.fetch_add(1, std::memory_order_relaxed);
     return *at_;
   }
   pointer operator->() const noexcept { return &**this; }
@@ -57,7 +62,6 @@ class ArrayIterator {
   ArrayIterator& operator-=(difference_type distance) noexcept { return *this = *this - distance; }
 
   friend ArrayIterator operator+(const ArrayIterator& from, difference_type distance) noexcept {
-    if (from.result_ != nullptr) from.result_->noteIndexed();
     return {from.at_ + distance, from.result_, {}};
   }
   friend ArrayIterator operator+(difference_type distance, const ArrayIterator& from) noexcept {

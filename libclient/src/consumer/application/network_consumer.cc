@@ -404,7 +404,7 @@ Error NetworkConsumer::beginPoll(const Guard& guard, Millis timeout) {
   if (collector_.isCollecting()) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
 
   // A poll that only performs the close does not mean that the application goes on after the record in hand.
-  rewind(closing_.needsPoll() ? unfinished_.atClose(/*isUnwinding=*/false) : unfinished_.atNextPoll());
+  rewind(closing_.needsPoll() ? unfinished_.atClose(/*isInterrupted=*/false) : unfinished_.atNextPoll());
   return {};
 }
 
@@ -1223,7 +1223,8 @@ Error NetworkConsumer::closeNow(const CloseOptions& options, bool isDestroyed) {
   const bool isInterrupted = unfinished_.isAsync() || (isDestroyed && unfinished_.hasIterator());
   const bool isUncommitted = isInterrupted && !closing_.hasBegun() && unfinished_.hasAny(Finished::Committed);
   if (Error error = closing_.begin(options, !settings_.followsLoop && (isUnwinding() || isUncommitted))) return error;
-  rewind(unfinished_.atClose(isUnwinding()));
+  // A coroutine that still holds its result was stopped in the middle of its work.
+  rewind(unfinished_.atClose(isUnwinding() || (unfinished_.isAsync() && unfinished_.isHeld())));
   closing_.runToEnd();
   return {};
 }

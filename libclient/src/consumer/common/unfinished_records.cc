@@ -81,6 +81,7 @@ void UnfinishedRecords::forget() noexcept {
   result->fetched.owners.clear();
   result->fetched.count = 0;
   result->places.clear();
+  result->indexed.store(0, std::memory_order_relaxed);
   spare_ = std::move(result);
 }
 
@@ -93,8 +94,18 @@ bool UnfinishedRecords::isDropped() const noexcept {
   return last_ && last_->hasOneHolder() && use() == ResultUse::InTransit;
 }
 
-bool UnfinishedRecords::hasLoop() const noexcept {
-  return std::ranges::any_of(runs(), [](const PartitionRun& run) { return countOf(run, Finished::Reached) > 0; });
+std::size_t UnfinishedRecords::countReached() const noexcept {
+  std::size_t reached = 0;
+  for (const PartitionRun& run : runs()) reached += countOf(run, Finished::Reached);
+  return reached;
+}
+
+/// A program that goes on by jumps, as in chunks, would otherwise get the same records with every poll. But a glance at
+/// one record, as for a log line, must not finish those that a loop has left.
+bool UnfinishedRecords::isFinishedByJumps() const noexcept {
+  const std::size_t indexed = last_->indexed.load(std::memory_order_relaxed);
+  const std::size_t reached = countReached();
+  return indexed > 0 && (reached == 0 || reached + indexed >= last_->fetched.count);
 }
 
 void UnfinishedRecords::noteSeek(const TopicPartition& partition) noexcept {
@@ -117,7 +128,8 @@ Finished UnfinishedRecords::atNextPoll() const noexcept {
   if (isDropped()) return Finished::None;
   // A loop that is still running, as on another thread, would get its remaining records twice.
   if (!last_ || !followsLoop_ || hasIterator()) return Finished::All;
-  if (hasLoop()) return Finished::Reached;
+  if (isFinishedByJumps()) return Finished::All;
+  if (countReached() > 0) return Finished::Reached;
   // A program that only counts its records, or wants none of these partitions, would get them for ever.
   return use() == ResultUse::Thrown ? Finished::Committed : Finished::All;
 }
@@ -128,14 +140,14 @@ Finished UnfinishedRecords::atAcknowledgement() const noexcept {
   return atNextPoll();
 }
 
-Finished UnfinishedRecords::atClose(bool isUnwinding) const noexcept {
+Finished UnfinishedRecords::atClose(bool isInterrupted) const noexcept {
   if (isDropped()) return Finished::None;
   if (!last_ || !followsLoop_) return Finished::All;
-  // A loop may only gather its records, as for one insert into a database. An exception from that insert must not
-  // commit them.
+  // A loop may only gather its records, as for one insert into a database. They must not be committed if that
+  // insert fails or is abandoned.
   const auto hasInHand = [](const PartitionRun& run) { return run.loop.reached.get() > run.loop.passed.get(); };
-  if (isUnwinding && std::ranges::none_of(runs(), hasInHand)) return Finished::Committed;
-  return use() == ResultUse::Indexed && !hasLoop() ? Finished::All : Finished::Passed;
+  if (isInterrupted && std::ranges::none_of(runs(), hasInHand)) return Finished::Committed;
+  return isFinishedByJumps() ? Finished::All : Finished::Passed;
 }
 
 // ---- the records ----------------------------------------------------------------------------------------------------

@@ -37,7 +37,8 @@ class UnfinishedRecords {
   [[nodiscard]] Finished atNextPoll() const noexcept;
   /// For a share consumer's commit, after which the loop may go on.
   [[nodiscard]] Finished atAcknowledgement() const noexcept;
-  [[nodiscard]] Finished atClose(bool isUnwinding) const noexcept;
+  /// `isInterrupted` says that the application has not ended its work in good order.
+  [[nodiscard]] Finished atClose(bool isInterrupted) const noexcept;
 
   /// Returns the partitions of the result.
   [[nodiscard]] std::span<const detail::PartitionRun> runs() const noexcept;
@@ -48,6 +49,7 @@ class UnfinishedRecords {
   /// Returns true if the result was destroyed before the application saw it.
   [[nodiscard]] bool isDropped() const noexcept;
   [[nodiscard]] bool isAsync() const noexcept { return last_ && last_->isAsync; }
+  [[nodiscard]] bool isHeld() const noexcept { return last_ && !last_->hasOneHolder(); }
   [[nodiscard]] bool hasIterator() const noexcept { return last_ && last_->hasIterator(); }
   [[nodiscard]] bool followsLoop() const noexcept { return followsLoop_; }
 
@@ -56,7 +58,8 @@ class UnfinishedRecords {
 
  private:
   [[nodiscard]] detail::ResultUse use() const noexcept { return last_->use.load(std::memory_order_relaxed); }
-  [[nodiscard]] bool hasLoop() const noexcept;
+  [[nodiscard]] std::size_t countReached() const noexcept;
+  [[nodiscard]] bool isFinishedByJumps() const noexcept;
   /// Implements firstOf() after an interceptor has replaced the records.
   [[nodiscard]] std::optional<detail::RecordPlace> firstIntercepted(const detail::PartitionRun& run, Finished finished,
                                                                     std::int64_t lowest) const noexcept;

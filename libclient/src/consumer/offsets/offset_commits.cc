@@ -52,8 +52,10 @@ protocol::OffsetFetchRequest lookupRequest(const std::string& groupId, const Off
 
   const auto fill = [&](auto& ofGroup) {
     ofGroup.groupId = groupId;
-    ofGroup.topics.reset();  // null means all
-    if (lookup.listsAll) return;
+    if (lookup.listsAll) {
+      ofGroup.topics.reset();  // null means all
+      return;
+    }
     ofGroup.topics.emplace();
     for (auto& [topic, numbers] : byTopic(lookup.partitions)) {
       auto& entry = ofGroup.topics->emplace_back();

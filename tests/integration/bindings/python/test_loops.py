@@ -1,6 +1,7 @@
 """However a loop ends, automatic commits cover only the records that it has finished."""
 
 import asyncio
+import concurrent.futures
 import contextlib
 import copy
 import pickle
@@ -101,6 +102,11 @@ def test_a_sorted_list_loses_no_record(member):
         (lambda records: (leave_at(records, 2), records[0]), 2),
         (lambda records: pickle.loads(pickle.dumps(records)), 10),
         (copy.copy, 10),
+        (lambda records: records.copy(), 10),
+        (lambda records: [] + records + records, 10),
+        (lambda records: list(reversed(records)), 10),
+        (lambda records: [records.pop(0) for _ in range(10)], 10),
+        (lambda records: (leave_at(records, 2), records[:5], records[5:]), 10),
     ],
 )
 def test_a_list_that_is_used_without_a_loop(member, committed, use, at_close):
@@ -109,11 +115,37 @@ def test_a_list_that_is_used_without_a_loop(member, committed, use, at_close):
     assert committed() == at_close
 
 
-@pytest.mark.parametrize("use", [len, lambda records: next(running := iter(records)) and running])
-def test_counted_records_and_those_of_a_running_loop_do_not_come_again(member, use):
+def test_records_that_are_only_counted_do_not_come_again(member):
     with klamm.Consumer(member) as consumer:
-        kept = use(poll_all(consumer))
-        assert kept and consumer.poll(0.1) == []
+        poll_all(consumer)
+        assert consumer.poll(0.1) == []
+
+
+def test_a_loop_on_another_thread_keeps_its_records(member):
+    with klamm.Consumer(member) as consumer, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(iter, poll_all(consumer)).result()
+        assert pool.submit(next, running).result().offset == 0
+        assert consumer.poll(0.1) == []
+        assert pool.submit(offsets, running).result() == list(range(1, 10))
+
+
+async def test_a_loop_in_another_task_keeps_its_records(member):
+    async def handle(records):
+        return [await asyncio.sleep(0.01, record.offset) for record in records]
+
+    async with aio.Consumer(member, ["t"]) as consumer:
+        running = asyncio.create_task(handle(await consumer.poll(30)))
+        await asyncio.sleep(0)
+        assert await consumer.poll(0.05) == []
+        assert await running == list(range(10))
+
+
+def test_a_generator_that_outlives_its_loop_does_not_keep_the_records(member):
+    with klamm.Consumer(member) as consumer:
+        generator = (record for record in poll_all(consumer))
+        leave_at(generator, 3)
+        assert offsets(consumer.poll(30)) == [4, 5, 6, 7, 8, 9]
+        assert list(generator) == []
 
 
 def test_a_seek_or_a_commit_wins_over_the_loop(member, committed):
@@ -199,4 +231,21 @@ async def test_such_a_listener_may_commit_in_a_task_of_its_own(member, committed
 
     async with orphaned(member, commit) as consumer:
         await consumer.commit({})
+    assert committed() == 5
+
+
+async def test_the_listener_of_unsubscribe_may_await_another_tasks_commit(member, committed):
+    async def work():
+        await is_revoked.wait()
+        await consumer.commit({T0: 5}, timeout=10)
+
+    async def on_partitions_revoked(partitions):
+        is_revoked.set()
+        await worker
+
+    is_revoked, worker = asyncio.Event(), asyncio.create_task(work())
+    async with aio.Consumer(member | {"enable.auto.commit": False}) as consumer:
+        consumer.subscribe(["t"], on_partitions_revoked=lambda lost: lost and on_partitions_revoked(lost))
+        await consumer.poll(30)
+        await consumer.unsubscribe()
     assert committed() == 5
