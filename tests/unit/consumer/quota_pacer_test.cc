@@ -37,6 +37,7 @@ TEST(QuotaPacer, AWorkerThatWasIdleKeepsAMinimalRate) {
   const auto random = seededRandom(1);
   QuotaPacer pacer;
   static_cast<void>(pacer.onWithheld(TimePoint(), *random));
+  EXPECT_FALSE(pacer.locksWholeBatches()) << "its jobs may be too slow for them";
   EXPECT_EQ(pacer.onFetched(90'000, TimePoint() + 1min, *random), 1s);
   const Duration afterNothing = pacer.onFetched(0, TimePoint() + 1min, *random);
   EXPECT_GT(afterNothing, 0s);
