@@ -67,7 +67,7 @@ class Klamm:
         return consumer.poll(POLL_SECONDS)  # max.poll.records is the limit
 
     def finish(self, consumer, topic, records):
-        pass  # the next poll or the end of the with block does that
+        pass  # the loop over the records has done that
 
     def closing(self, consumer):
         return consumer
