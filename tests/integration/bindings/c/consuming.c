@@ -128,13 +128,24 @@ static void* read_one_row(void* records) {
   return NULL;
 }
 
+/* Returns a consumer with automatic commits, of the group and the topic `name`. */
+static klamm_consumer_t* new_committing_consumer(const char* name) {
+  const char* pairs[] = {"auto.offset.reset", "earliest", "group.id", name, NULL};
+  klamm_config_t* config = config_with(pairs);
+  klamm_partitions_t* list = single_partition(name, 0, -1);
+  klamm_consumer_t* consumer = NULL;
+  OK(klamm_consumer_new(config, &consumer, &error));
+  OK(klamm_consumer_assign(consumer, list, &error));
+  klamm_partitions_free(list);
+  klamm_config_free(config);
+  return consumer;
+}
+
 void test_unread_records(void) {
   const char* name = new_name("unread");
   create_topic(name, 1);
   produce_numbers(name, 20, 1);
-  klamm_partitions_t* list = single_partition(name, 0, -1);
-  klamm_consumer_t* consumer = new_consumer(name);
-  OK(klamm_consumer_assign(consumer, list, &error));
+  klamm_consumer_t* consumer = new_committing_consumer(name);
 
   /* The next poll finishes the rows in hand, and returns the others. */
   klamm_records_t* first = poll_some(consumer);
@@ -146,8 +157,7 @@ void test_unread_records(void) {
   klamm_consumer_free(consumer);
 
   /* Closing has not committed the rows in hand. */
-  consumer = new_consumer(name);
-  OK(klamm_consumer_assign(consumer, list, &error));
+  consumer = new_committing_consumer(name);
   klamm_records_t* records = poll_some(consumer);
   CHECK(read_rows(records, 1) == 5);
 
@@ -161,7 +171,6 @@ void test_unread_records(void) {
   OK(klamm_consumer_position(consumer, name, 0, 0, &position, &error));
   CHECK(position == 7);
   klamm_consumer_free(consumer);
-  klamm_partitions_free(list);
 }
 
 typedef struct {
