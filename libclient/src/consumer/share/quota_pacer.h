@@ -25,8 +25,8 @@ class QuotaPacer {
   [[nodiscard]] Duration onFetched(std::size_t bytes, TimePoint now, Random& random) noexcept;
   /// Returns true if a throttle has recently withheld records.
   [[nodiscard]] bool isPacing() const noexcept { return bytesPerSecond_.has_value(); }
-  /// Returns true if such a throttle has followed a fetch with records. An idle worker keeps its strict limit: others
-  /// have used up its quota, and its jobs may be too slow for whole batches.
+  /// Returns true while pacing, unless the fetches before and after the throttle were both empty. Others have then used
+  /// up an idle worker's quota, and its jobs may be too slow for whole batches.
   [[nodiscard]] bool locksWholeBatches() const noexcept { return locksWholeBatches_; }
 
  private:
@@ -36,6 +36,7 @@ class QuotaPacer {
   std::size_t bytesInWindow_ = 0;
   std::size_t bytesInLastWindow_ = 0;
   bool isIdle_ = true;  ///< the last fetch that was not withheld had no records
+  bool hadBacklog_ = false;  ///< just before or after a throttle
   bool locksWholeBatches_ = false;
 };
 
