@@ -582,8 +582,8 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
         """Returns up to max.poll.records records, like Java's poll().
 
         It finishes the records that the last loop has reached, and returns the others again. It finishes the whole
-        last list if no loop has begun on it, if one is running on another thread or task, or with
-        enable.auto.commit=false. A loop of the caller that is still open gets no further records.
+        last list if no loop has begun on it, if another thread or task has begun one that is still open, or with
+        enable.auto.commit=false. An open loop that the caller has begun gets no further records.
 
         Returns an empty list after `timeout` seconds; None has no limit. Also runs rebalances and the automatic commit.
 

@@ -38,16 +38,18 @@ class PolledList(list[ConsumerRecord[Any, Any]]):
     # A list's own forms of these read the records without a trace, so close() would repeat them all.
 
     def __reversed__(self) -> Iterator[ConsumerRecord[Any, Any]]:
-        return reversed(self.copy())
+        return iter(self.copy()[::-1])
 
     def __add__(self, other: Any) -> Any:
         return self.copy() + other
 
     def __radd__(self, other: Any) -> Any:
-        return other + self.copy()
+        self._marks.indexed += len(self)
+        return NotImplemented  # a result would replace the other list in `batch += records`
 
-    def copy(self) -> Any:
-        return self[:]
+    def copy(self) -> list[ConsumerRecord[Any, Any]]:
+        self._marks.indexed += len(self)
+        return super().copy()
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (list(self),)
@@ -84,14 +86,17 @@ class LastPoll:
         # commit them.
         if is_unwinding and marks.reached == marks.passed:
             return self._taken
+        if marks.reached > marks.passed:  # no index finishes the record in hand
+            return self._after(marks.passed)
         if self._is_finished_by_index() or not self.records:  # pop() may have emptied it
             return ()
         return self._after(marks.passed) if marks.reached else self._taken
 
     def _is_finished_by_index(self) -> bool:
-        """A glance at one record, as for a log line, must not finish those that a loop has left."""
+        """A glance at some records, as for a log line, must not finish those that a loop has left."""
         marks = self._marks
-        return marks.indexed > 0 and (not marks.reached or marks.reached + marks.indexed >= len(self.records))
+        covered = marks.indexed if marks.reached > marks.passed else marks.passed + marks.indexed
+        return marks.indexed > 0 and (not marks.reached or covered >= len(self.records))
 
     def _after(self, count: int) -> Taken:
         """Goes by identity, because the application may have sorted or filtered the list before its loop."""

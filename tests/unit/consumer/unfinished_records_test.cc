@@ -257,6 +257,15 @@ TEST_F(LoopOverStrings, IndexingFinishesTheResultUnlessThereIsALoop) {
   EXPECT_EQ(close(), "1 0");
 }
 
+TEST_F(LoopOverStrings, AGlanceFinishesNothingThatALoopHasLeft) {
+  for (const bool closes : {false, true}) {
+    const auto records = start();
+    leaveAt(records, 4);
+    EXPECT_EQ(std::prev(records.end())->offset, 1);
+    EXPECT_EQ(closes ? close() : nextPoll(), closes ? "4 0" : "1@1");
+  }
+}
+
 TEST_F(LoopOverStrings, ALoopThatGoesOnByJumpsRepeatsNothing) {
   const auto records = start();
   for (auto chunk = records.begin(); chunk != records.end(); chunk += 2)

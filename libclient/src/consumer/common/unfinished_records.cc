@@ -100,12 +100,18 @@ std::size_t UnfinishedRecords::countReached() const noexcept {
   return reached;
 }
 
+bool UnfinishedRecords::hasInHand() const noexcept {
+  return std::ranges::any_of(runs(),
+                             [](const PartitionRun& run) { return run.loop.reached.get() > run.loop.passed.get(); });
+}
+
 /// A program that goes on by jumps, as in chunks, would otherwise get the same records with every poll. But a glance at
-/// one record, as for a log line, must not finish those that a loop has left.
+/// some records, as for a log line, must not finish those that a loop has left.
 bool UnfinishedRecords::isFinishedByJumps() const noexcept {
   const std::size_t indexed = last_->indexed.load(std::memory_order_relaxed);
   const std::size_t reached = countReached();
-  return indexed > 0 && (reached == 0 || reached + indexed >= last_->fetched.count);
+  const std::size_t covered = hasInHand() ? indexed : reached + indexed;
+  return indexed > 0 && (reached == 0 || covered >= last_->fetched.count);
 }
 
 void UnfinishedRecords::noteSeek(const TopicPartition& partition) noexcept {
@@ -143,10 +149,10 @@ Finished UnfinishedRecords::atAcknowledgement() const noexcept {
 Finished UnfinishedRecords::atClose(bool isInterrupted) const noexcept {
   if (isDropped()) return Finished::None;
   if (!last_ || !followsLoop_) return Finished::All;
+  if (hasInHand()) return Finished::Passed;
   // A loop may only gather its records, as for one insert into a database. They must not be committed if that
   // insert fails or is abandoned.
-  const auto hasInHand = [](const PartitionRun& run) { return run.loop.reached.get() > run.loop.passed.get(); };
-  if (isInterrupted && std::ranges::none_of(runs(), hasInHand)) return Finished::Committed;
+  if (isInterrupted) return Finished::Committed;
   return isFinishedByJumps() ? Finished::All : Finished::Passed;
 }
 

@@ -59,6 +59,7 @@ class UnfinishedRecords {
  private:
   [[nodiscard]] detail::ResultUse use() const noexcept { return last_->use.load(std::memory_order_relaxed); }
   [[nodiscard]] std::size_t countReached() const noexcept;
+  [[nodiscard]] bool hasInHand() const noexcept;
   [[nodiscard]] bool isFinishedByJumps() const noexcept;
   /// Implements firstOf() after an interceptor has replaced the records.
   [[nodiscard]] std::optional<detail::RecordPlace> firstIntercepted(const detail::PartitionRun& run, Finished finished,

@@ -35,7 +35,7 @@ class QuotaPacer {
   TimePoint windowEnds_ = {};
   std::size_t bytesInWindow_ = 0;
   std::size_t bytesInLastWindow_ = 0;
-  bool isIdle_ = true;  ///< the last fetch that was not withheld had no records
+  bool isIdle_ = true;       ///< the last fetch that was not withheld had no records
   bool hadBacklog_ = false;  ///< just before or after a throttle
   bool locksWholeBatches_ = false;
 };

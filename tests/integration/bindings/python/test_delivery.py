@@ -77,7 +77,7 @@ async def cancelled_tasks(consumer, handle, read=lambda consumer: anext(aiter(co
 
 
 async def cancelled_lists(consumer, handle):
-    await cancelled_tasks(consumer, lambda records: handle(*records), aio.Consumer.poll)
+    await cancelled_tasks(consumer, lambda records: handle(next(iter(records))), aio.Consumer.poll)
 
 
 # ---- runtimes
@@ -179,7 +179,7 @@ def interrupt(consumer):
 
 
 ENDINGS = {  # the calls after record 4 was handed out, and the offset that is committed in the end
-    "the block ends": ([], 5),
+    "the block ends": ([], 4),
     "an exception": ([interrupt], 4),
     "close": ([lambda c: c.close()], 4),
     "unsubscribe": ([lambda c: c.unsubscribe()], 4),
@@ -189,7 +189,7 @@ ENDINGS = {  # the calls after record 4 was handed out, and the offset that is c
     "a commit of an earlier offset": ([lambda c: c.commit({T0: 4}), interrupt], 4),
     "an empty poll": ([lambda c: c.pause([T0]), lambda c: c.poll(0), interrupt], 5),
     "a seek back": ([lambda c: c.seek(T0, 2), interrupt], 2),
-    "a seek ahead": ([lambda c: c.seek(T0, 8), interrupt], 4),
+    "a seek ahead": ([lambda c: c.seek(T0, 8), interrupt], 8),
 }
 
 

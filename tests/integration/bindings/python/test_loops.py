@@ -106,13 +106,31 @@ def test_a_sorted_list_loses_no_record(member):
         (lambda records: [] + records + records, 10),
         (lambda records: list(reversed(records)), 10),
         (lambda records: [records.pop(0) for _ in range(10)], 10),
-        (lambda records: (leave_at(records, 2), records[:5], records[5:]), 10),
+        (lambda records: (leave_at(records, 8), records[-1], records[8:]), 8),
     ],
 )
 def test_a_list_that_is_used_without_a_loop(member, committed, use, at_close):
     with klamm.Consumer(member) as consumer:
         use(poll_all(consumer))
     assert committed() == at_close
+
+
+@pytest.mark.parametrize(
+    "use, left", [(lambda records: records[-1], [9]), (lambda records: (records[:5], records[5:]), [])]
+)
+def test_indexing_after_a_loop_finishes_the_list_only_if_it_covers_it(member, use, left):
+    with klamm.Consumer(member) as consumer:
+        records = poll_all(consumer)
+        leave_at(records, 8)
+        use(records)
+        assert offsets(consumer.poll(0.1)) == left
+
+
+def test_adding_a_list_to_a_batch_changes_that_batch(member):
+    batch = alias = []
+    with klamm.Consumer(member) as consumer:
+        batch += poll_all(consumer)
+    assert offsets(alias) == list(range(10))
 
 
 def test_records_that_are_only_counted_do_not_come_again(member):
