@@ -92,9 +92,6 @@ TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldR
     assign({0});
     poll();
   };
-  respondToFetch(makeBatch({.count = 5}), {{0, 0, 1}});  // an idle worker would keep its limit
-  EXPECT_EQ(poll(), "0");
-  poll();
   EXPECT_TRUE(isStrict(100));
   while (hasNoPendingRequest() && seconds < 120) waitFiveSeconds();
   EXPECT_GE(seconds, 45) << "the withheld records are still locked, or the quota is used up";

@@ -33,20 +33,6 @@ TEST(QuotaPacer, EachThrottleLowersTheRateForTenMinutes) {
   EXPECT_FALSE(pacer.isPacing());
 }
 
-TEST(QuotaPacer, OnlyAWorkerWithoutABacklogReturnsToItsStrictLimit) {
-  const auto random = seededRandom(1);
-  for (const std::size_t before : {0U, 1000U}) {
-    for (const std::size_t after : {0U, 1000U}) {
-      QuotaPacer pacer;
-      static_cast<void>(pacer.onFetched(before, TimePoint(), *random));
-      static_cast<void>(pacer.onWithheld(TimePoint(), *random));
-      static_cast<void>(pacer.onFetched(after, TimePoint() + 1min, *random));
-      static_cast<void>(pacer.onFetched(0, TimePoint() + 2min, *random));
-      EXPECT_EQ(pacer.locksWholeBatches(), before + after > 0);
-    }
-  }
-}
-
 TEST(QuotaPacer, AWorkerThatWasIdleKeepsAMinimalRate) {
   const auto random = seededRandom(1);
   QuotaPacer pacer;

@@ -32,8 +32,6 @@ Duration QuotaPacer::onWithheld(TimePoint now, Random& random) noexcept {
   const double exceeded = bytesPerSecond_.value_or(recent / Seconds(kQuotaWindow).count());
   bytesPerSecond_ = std::max(exceeded / kSlowdown, kMinBytesPerSecond);
   withheldAt_ = now;
-  locksWholeBatches_ = true;
-  if (!isIdle_) hadBacklog_ = true;
 
   // When the withheld records are unlocked, the workers that were not throttled yet use up the quota on a few of them.
   // Wait until the broker has forgotten that too, or the others would be withheld again. Workers that all returned at
@@ -47,15 +45,9 @@ Duration QuotaPacer::onFetched(std::size_t bytes, TimePoint now, Random& random)
     windowEnds_ = now + kQuotaWindow;
   }
   bytesInWindow_ += bytes;
-  isIdle_ = bytes == 0;
-  if (locksWholeBatches_ && !isIdle_) hadBacklog_ = true;
 
   // The quota may have been raised.
-  if (now - withheldAt_ >= kThrottleMemory) {
-    bytesPerSecond_.reset();
-    hadBacklog_ = false;
-  }
-  if (!hadBacklog_) locksWholeBatches_ = false;
+  if (now - withheldAt_ >= kThrottleMemory) bytesPerSecond_.reset();
   if (!bytesPerSecond_) return Duration::zero();
   // The fetch has not waited at the broker, so repeating it at once would be a busy loop.
   if (bytes == 0) return upTo(kQuotaWindow, random);

@@ -25,9 +25,6 @@ class QuotaPacer {
   [[nodiscard]] Duration onFetched(std::size_t bytes, TimePoint now, Random& random) noexcept;
   /// Returns true if a throttle has recently withheld records.
   [[nodiscard]] bool isPacing() const noexcept { return bytesPerSecond_.has_value(); }
-  /// Returns true while pacing, unless the fetches before and after the throttle were both empty. Others have then used
-  /// up an idle worker's quota, and its jobs may be too slow for whole batches.
-  [[nodiscard]] bool locksWholeBatches() const noexcept { return locksWholeBatches_; }
 
  private:
   std::optional<double> bytesPerSecond_;  ///< the limit while pacing
@@ -35,9 +32,6 @@ class QuotaPacer {
   TimePoint windowEnds_ = {};
   std::size_t bytesInWindow_ = 0;
   std::size_t bytesInLastWindow_ = 0;
-  bool isIdle_ = true;       ///< the last fetch that was not withheld had no records
-  bool hadBacklog_ = false;  ///< just before or after a throttle
-  bool locksWholeBatches_ = false;
 };
 
 }  // namespace klamm::consumer

@@ -176,7 +176,7 @@ protocol::ShareFetchRequest ShareSession::makeFetchRequest(Goal goal) {
   KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
   // A recent throttle suspends the strict limit; see QuotaPacer.
-  const bool locksWholeBatches = settings_.acquireMode == AcquireMode::BatchOptimized || pacer_.locksWholeBatches();
+  const bool locksWholeBatches = settings_.acquireMode == AcquireMode::BatchOptimized || pacer_.isPacing();
   request.shareAcquireMode = locksWholeBatches ? kBatchOptimizedMode : kRecordLimitMode;
   request.maxBytes = 0;
   inFlightGoal_ = goal;
