@@ -273,6 +273,12 @@ TEST_F(LoopOverStrings, ALoopThatGoesOnByJumpsRepeatsNothing) {
   EXPECT_EQ(nextPoll(), "");
 }
 
+TEST_F(LoopOverStrings, AStepOfOneIsNoJump) {
+  const auto records = start();
+  for (auto at = records.begin(); at->offset < 3;) at += 1;
+  EXPECT_EQ(nextPoll(), "1@0 1@1");
+}
+
 TEST_F(LoopOverStrings, AStringLivesAsLongAsItsResult) {
   static_assert(std::ranges::random_access_range<Records> && std::ranges::random_access_range<const Records>);
   static_assert(std::ranges::random_access_range<ConsumerRecords<DecodedText, DecodedText>>);

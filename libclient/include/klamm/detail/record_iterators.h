@@ -58,7 +58,10 @@ class ArrayIterator {
   }
   ArrayIterator& operator--() noexcept { return *this -= 1; }
   ArrayIterator operator--(int) noexcept { return std::exchange(*this, *this - 1); }
-  ArrayIterator& operator+=(difference_type distance) noexcept { return *this = *this + distance; }
+  /// Without optimization, std::next() comes here, and its step would count as a jump.
+  ArrayIterator& operator+=(difference_type distance) noexcept {
+    return distance == 1 ? ++*this : *this = *this + distance;
+  }
   ArrayIterator& operator-=(difference_type distance) noexcept { return *this = *this - distance; }
 
   friend ArrayIterator operator+(const ArrayIterator& from, difference_type distance) noexcept {
