@@ -29,6 +29,18 @@ class ShareConsumerTest : public ShareFixture {
     deserializer->fail = std::move(fail);
     start(config, {.valueDeserializer = deserializer});
   }
+  /// Starts a consumer with max.poll.records=2, and runs it until its first fetch after a throttle is pending.
+  void startPaced() {
+    start(Config().set("max.poll.records", 2));
+    assign({0});
+    network.take<Fetch>().respond({.throttleTimeMs = 100});
+    poll();
+    for (int seconds = 0; hasNoPendingRequest() && seconds < 120; seconds += 5) waitFiveSeconds();
+  }
+  void waitFiveSeconds() {
+    loop.advance(Millis(5000));
+    assign({0});
+  }
   /// Starts a consumer of five partitions, each on its own broker. Returns the limit in each broker's first fetch.
   Lines limitsAtFiveBrokers(const Config& config) {
     start(config);
@@ -86,19 +98,46 @@ TEST_F(ShareConsumerTest, AsksForWholeBatchesForAWhileAfterAThrottleHasWithheldR
     return call.request.shareAcquireMode == 1;
   };
   int seconds = 0;
-  const auto waitFiveSeconds = [&] {
-    loop.advance(Millis(5000));
+  const auto pollLater = [&] {
+    waitFiveSeconds();
     seconds += 5;
-    assign({0});
     poll();
   };
   EXPECT_TRUE(isStrict(100));
-  while (hasNoPendingRequest() && seconds < 120) waitFiveSeconds();
+  while (hasNoPendingRequest() && seconds < 120) pollLater();
   EXPECT_GE(seconds, 45) << "the withheld records are still locked, or the quota is used up";
   ASSERT_LE(seconds, 105);
-  while (seconds < 700 && (hasNoPendingRequest() || !isStrict(0))) waitFiveSeconds();
+  while (seconds < 700 && (hasNoPendingRequest() || !isStrict(0))) pollLater();
   EXPECT_GE(seconds, 600);
   EXPECT_LE(seconds, 630);
+}
+
+TEST_F(ShareConsumerTest, ASlowWorkerKeepsTheLocksOfWholeBatchesAfterAThrottle) {
+  startPaced();
+  respondToFetch(joined({makeBatch({.count = 5}), makeBatch({.baseOffset = 5, .count = 2})}), {{0, 6, 1}});
+  EXPECT_EQ(poll(), "0 1");
+  EXPECT_EQ(poll(), "2 3");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 2, accept 0-1");
+  EXPECT_TRUE(hasNoPendingRequest()) << "a quick worker needs no renewal";
+
+  waitFiveSeconds();
+  EXPECT_EQ(poll(), "4 5");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 3, renew 4-6");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 4, accept 2-3");
+  EXPECT_EQ(poll(), "6");
+  EXPECT_EQ(results, (Lines{"0,1 NONE", "2,3 NONE"}));
+}
+
+TEST_F(ShareConsumerTest, ARefusedRenewalOfWholeBatchesFailsNoAcknowledgement) {
+  startPaced();
+  respondToFetch(makeBatch({.count = 3}), {{0, 2, 1}});
+  waitFiveSeconds();
+  EXPECT_EQ(poll(), "0 1");
+  EXPECT_EQ(poll(), "2");
+  EXPECT_EQ(respondToAcknowledge(ErrorCode::InvalidRecordState), "epoch 2, renew 0-2");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 3, accept 0-1");
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(results, Lines{"0,1 NONE"});
 }
 
 TEST_F(ShareConsumerTest, AcquiresOnlyForAPollThatFindsNothing) {

@@ -43,5 +43,12 @@ TEST(QuotaPacer, AWorkerThatWasIdleKeepsAMinimalRate) {
   EXPECT_LT(afterNothing, 11s);
 }
 
+TEST(QuotaPacer, NoPauseOutlastsThePacing) {
+  const auto random = seededRandom(1);
+  QuotaPacer pacer;
+  static_cast<void>(pacer.onWithheld(TimePoint(), *random));
+  EXPECT_EQ(pacer.onFetched(50'000'000, TimePoint() + 9min, *random), 1min);
+}
+
 }  // namespace
 }  // namespace klamm::consumer

@@ -30,6 +30,9 @@ struct Acquisition {
   client::NodeId node = -1;
   std::uint64_t session = 0;  ///< the only one of the node's sessions that may acknowledge the records
   std::optional<Millis> lockTimeout = {};
+  /// When the response arrived, if QuotaPacer has lifted the strict limit. The worker then has more records than it may
+  /// be able to finish in one lock.
+  std::optional<TimePoint> pacedAt = {};
 };
 
 /// The outcome of acquired offsets that have no record.
@@ -68,6 +71,7 @@ struct Acknowledgements {
   std::vector<OutcomeRange> ranges = {};  ///< ascending
   bool mayJoinFetch = false;              ///< the result may wait as long as a ShareFetch does
   bool isRetry = false;
+  bool renewsUnread = false;  ///< the library renews records that no poll has returned, and nobody needs the result
   TimePoint retriesUntil = {};
   std::shared_ptr<ShareCommit> commit = {};  ///< null if no call waits
 

@@ -62,6 +62,7 @@ AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, st
                                      std::size_t decompressionLimit)
     : acquisition_(std::make_shared<const Acquisition>(std::move(acquisition))),
       lockTimeout_(acquisition_->lockTimeout),
+      unreadLockedAt_(acquisition_->pacedAt),
       checkCrcs_(checkCrcs),
       decompressionLimit_(decompressionLimit),
       batches_(std::move(batches)),
@@ -238,13 +239,15 @@ std::size_t AcquiredPartition::runLengthAt(std::size_t first) const noexcept {
   return end - first;
 }
 
-bool AcquiredPartition::offer(State state, detail::FetchedRecords& out, detail::RecordDecoder* decoder) const {
+bool AcquiredPartition::offer(State state, std::size_t limit, detail::FetchedRecords& out,
+                              detail::RecordDecoder* decoder) const {
   detail::PartitionRun added{.partition = {acquisition_, &acquisition_->name}, .firstRun = out.runs.size()};
   bool isWhole = true;
 
-  for (std::size_t next = 0; next < entries_.size() && isWhole;) {
+  for (std::size_t next = 0; next < entries_.size() && isWhole && out.count < limit;) {
     const Entry& first = entries_[next];
-    const auto length = static_cast<std::int32_t>(runLengthAt(next));
+    const auto length =
+        static_cast<std::int32_t>(std::min(runLengthAt(next), first.state == state ? limit - out.count : SIZE_MAX));
     next += static_cast<std::size_t>(length);
     if (first.state != state) continue;
 
@@ -354,6 +357,20 @@ void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out)
       setState(entry, entry.outcome == AcknowledgeType::Renew ? State::Renewing : State::Done);
   }
   firstDecided_ = SIZE_MAX;
+}
+
+void AcquiredPartition::renewUnread(TimePoint now, std::vector<Acknowledgements>& out) {
+  // Each poll must leave its records nearly a whole lock, as if it had fetched them.
+  if (!unreadLockedAt_ || !lockTimeout_ || now - *unreadLockedAt_ < *lockTimeout_ / 10) return;
+  std::vector<OutcomeRange> ranges;
+  for (const Entry& entry : entries_) {
+    if (entry.state == State::Unread)
+      appendOutcome(ranges, {.first = entry.offset, .last = entry.offset, .type = AcknowledgeType::Renew});
+  }
+  for (auto range = unopenedRanges_.rbegin(); range != unopenedRanges_.rend(); ++range)
+    appendOutcome(ranges, {.first = range->firstOffset, .last = range->lastOffset, .type = AcknowledgeType::Renew});
+  if (!ranges.empty()) out.push_back({.acquisition = acquisition_, .ranges = std::move(ranges), .renewsUnread = true});
+  unreadLockedAt_ = now;
 }
 
 void AcquiredPartition::onResult(const Acknowledgements& result) noexcept {

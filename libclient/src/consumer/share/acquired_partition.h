@@ -62,8 +62,10 @@ class AcquiredPartition {
 
   /// Opens batches until `records` are Unread, `maxBytes` are open or one is damaged. Returns the bytes that it opened.
   std::size_t open(std::size_t records, std::size_t maxBytes);
-  /// Adds the records in this state to `out`, and leaves their state. Returns false if the decoder has rejected one.
-  [[nodiscard]] bool offer(State state, detail::FetchedRecords& out, detail::RecordDecoder* decoder) const;
+  /// Adds the records in this state to `out` until that has `limit`, and leaves their state. Returns false if the
+  /// decoder has rejected one.
+  [[nodiscard]] bool offer(State state, std::size_t limit, detail::FetchedRecords& out,
+                           detail::RecordDecoder* decoder) const;
   /// Makes the first `records` in this state Delivered, and returns their size in bytes.
   std::size_t deliver(State state, std::size_t records) noexcept;
   /// Releases the first record in this state.
@@ -78,6 +80,8 @@ class AcquiredPartition {
   void returnDelivered() noexcept;
   /// Appends the outcomes that have not been taken yet, if there are any.
   void takeAcknowledgements(std::vector<Acknowledgements>& out);
+  /// Appends a renewal of the records that no poll has returned yet, if they are paced and one is due.
+  void renewUnread(TimePoint now, std::vector<Acknowledgements>& out);
   /// Ends the renewals in `result`.
   void onResult(const Acknowledgements& result) noexcept;
 
@@ -123,6 +127,7 @@ class AcquiredPartition {
 
   std::shared_ptr<const Acquisition> acquisition_;
   std::optional<Millis> lockTimeout_;
+  std::optional<TimePoint> unreadLockedAt_;  ///< only for paced records
   bool checkCrcs_;
   std::size_t decompressionLimit_;
   record::BatchReader batches_;

@@ -54,7 +54,8 @@ Error HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::
       bytes += partition.open(limit - out.count, kMaxSharePollBytes - bytes);
     }
 
-    if (!partition.offer(state, out, decoder)) {
+    const bool isLimited = state == State::Unread && partition.acquisition().pacedAt;
+    if (!partition.offer(state, isLimited ? limit : SIZE_MAX, out, decoder)) {
       if (out.count > 0) break;
       // A bad record is released, or every poll would fail on it. After a wakeup or an outage of the schema registry,
       // it stays, because releasing would use up the deliveries of a good record.
@@ -107,6 +108,10 @@ void HeldRecords::returnDelivered() noexcept {
 void HeldRecords::takeAcknowledgements(std::vector<Acknowledgements>& out) {
   for (AcquiredPartition& partition : partitions_) partition.takeAcknowledgements(out);
   std::erase_if(partitions_, [](const AcquiredPartition& partition) { return partition.isFinished(); });
+}
+
+void HeldRecords::renewUnread(TimePoint now, std::vector<Acknowledgements>& out) {
+  for (AcquiredPartition& partition : partitions_) partition.renewUnread(now, out);
 }
 
 void HeldRecords::onResult(const Acknowledgements& result) noexcept {

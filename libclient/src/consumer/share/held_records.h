@@ -23,8 +23,8 @@ class HeldRecords {
   [[nodiscard]] std::size_t count(State state) const noexcept;
   /// Returns true if take() has work.
   [[nodiscard]] bool canTake() const noexcept;
-  /// Adds records to `out`, which must be empty. It stops at the end of the batch that reaches `limit`. Returns an
-  /// error only if it has added none. If it throws, it has delivered none.
+  /// Adds records to `out`, which must be empty. It stops at the end of the batch that reaches `limit`, or for
+  /// paced records at that limit. Returns an error only if it has added none. If it throws, it has delivered none.
   [[nodiscard]] Error take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
   /// Returns the size of all records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
@@ -36,6 +36,7 @@ class HeldRecords {
   void acceptDelivered(const detail::PartitionRun& run, std::int64_t end) noexcept;
   void returnDelivered() noexcept;
   void takeAcknowledgements(std::vector<Acknowledgements>& out);
+  void renewUnread(TimePoint now, std::vector<Acknowledgements>& out);
   void onResult(const Acknowledgements& result) noexcept;
 
  private:

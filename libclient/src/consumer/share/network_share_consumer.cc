@@ -302,6 +302,7 @@ Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::
     held_.add(shared_.acquired);
   }
   takeResults();
+  if (!held_.empty()) held_.renewUnread(clock_.now(), unsent_);
   submit(/*isPoll=*/true);
   if (!held_.canTake()) return {};
   Error error = take(out, options);
@@ -426,6 +427,7 @@ void NetworkShareConsumer::takeResults() {
       result = std::move(shared_.finished.front());
       shared_.finished.pop_front();
     }
+    if (result.renewsUnread) continue;
     held_.onResult(result);
     if (callback_) invokeCallback(result);
   }

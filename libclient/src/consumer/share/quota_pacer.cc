@@ -51,7 +51,8 @@ Duration QuotaPacer::onFetched(std::size_t bytes, TimePoint now, Random& random)
   if (!bytesPerSecond_) return Duration::zero();
   // The fetch has not waited at the broker, so repeating it at once would be a busy loop.
   if (bytes == 0) return upTo(kQuotaWindow, random);
-  return std::chrono::duration_cast<Duration>(Seconds(static_cast<double>(bytes) / *bytesPerSecond_));
+  const Seconds pause(static_cast<double>(bytes) / *bytesPerSecond_);
+  return std::min(std::chrono::duration_cast<Duration>(pause), withheldAt_ + kThrottleMemory - now);
 }
 
 }  // namespace klamm::consumer

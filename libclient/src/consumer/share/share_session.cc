@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <tuple>
 
 #include "base/check.h"
 #include "client/errors/cause.h"
@@ -115,13 +116,15 @@ ShareSession::Request ShareSession::next(Goal goal, TimePoint now) {
 }
 
 /// One wrong outcome fails all of its partition, so a call that waits gets a request to itself. So does a retry: it is
-/// wrong if the broker has applied the first attempt.
+/// wrong if the broker has applied the first attempt. And so does our own renewal, which a group may forbid.
 void ShareSession::takeQueued() {
   if (queued_.empty()) return;
   KLAMM_CHECK(epoch_ > 0);  // only an open session has records
-  const ShareCommit* const commit = queued_.front().commit.get();
-  const bool isRetry = queued_.front().isRetry;
-  while (!queued_.empty() && queued_.front().commit.get() == commit && queued_.front().isRetry == isRetry) {
+  const auto kindOf = [](const Acknowledgements& one) {
+    return std::tuple(one.commit.get(), one.isRetry, one.renewsUnread);
+  };
+  const auto kind = kindOf(queued_.front());
+  while (!queued_.empty() && kindOf(queued_.front()) == kind) {
     Acknowledgements& next = queued_.front();
     KLAMM_CHECK(next.acquisition->session == sessionNumber_);  // it could otherwise apply to a later delivery
     next.error = ErrorCode::InvalidRecordState;                // as in Java, if the response omits the partition
@@ -244,7 +247,7 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
     fetchRetryAt_ = now + settings_.backoff.after(failures_);
   } else {
     failures_ = 0;
-    readPartitions(*response, out);
+    readPartitions(*response, now, out);
     // The broker responds at once while a partition has an error, so fetching again would be a busy loop. But if other
     // partitions have records, they must not be slowed down.
     if (!out.fetchErrors.empty() && out.acquired.empty()) fetchRetryAt_ = now + settings_.backoff.after(1);
@@ -262,17 +265,17 @@ void ShareSession::adaptToQuota(const ShareResults& fetched, bool isThrottled, T
   fetchRetryAt_ = std::max(fetchRetryAt_, now + pause);
 }
 
-void ShareSession::readPartitions(protocol::ShareFetchResponse& response, ShareResults& out) {
+void ShareSession::readPartitions(protocol::ShareFetchResponse& response, TimePoint now, ShareResults& out) {
   for (const auto& node : response.nodeEndpoints)
     out.nodes.push_back({.id = node.nodeId, .host = node.host, .port = node.port, .rack = node.rack});
   for (auto& topic : response.responses) {
     for (auto& data : topic.partitions)
-      readPartition({topic.topicId, data.partitionIndex}, data, response.acquisitionLockTimeoutMs, out);
+      readPartition({topic.topicId, data.partitionIndex}, data, response.acquisitionLockTimeoutMs, now, out);
   }
 }
 
 void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
-                                 std::int32_t lockTimeoutMs, ShareResults& out) {
+                                 std::int32_t lockTimeoutMs, TimePoint now, ShareResults& out) {
   const auto known = inSession_.find(id);
   // A broker should not send a partition outside the session, and we have no name for it.
   if (known == inSession_.end()) return;
@@ -298,6 +301,7 @@ void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetc
     out.bytes += batches.size();
     Acquisition acquisition{
         .name = name, .id = id, .node = node_, .session = sessionNumber_, .lockTimeout = lockTimeoutOf(lockTimeoutMs)};
+    if (pacer_.isPacing()) acquisition.pacedAt = now;
     out.acquired.emplace_back(std::move(acquisition), std::move(batches), std::move(data.acquiredRecords),
                               settings_.checkCrcs, settings_.decompressionLimit);
   }

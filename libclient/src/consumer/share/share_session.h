@@ -77,9 +77,9 @@ class ShareSession {
   template <class Response>
   [[nodiscard]] Error finishRequest(const Result<Response>& response, ShareResults& out);
   void adaptToQuota(const ShareResults& fetched, bool isThrottled, TimePoint now) noexcept;
-  void readPartitions(protocol::ShareFetchResponse& response, ShareResults& out);
+  void readPartitions(protocol::ShareFetchResponse& response, TimePoint now, ShareResults& out);
   void readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
-                     std::int32_t lockTimeoutMs, ShareResults& out);
+                     std::int32_t lockTimeoutMs, TimePoint now, ShareResults& out);
   /// Sets the result of a partition's acknowledgements in flight.
   void setResult(const SharePartitionId& id, const Error& error, std::int32_t lockTimeoutMs);
   void finishSent(ShareResults& out);
