@@ -23,9 +23,9 @@ struct ConsumerGroupMetadata {
   std::int32_t generationId = -1;  ///< the member epoch with group.protocol=consumer
   std::string memberId = {};
   std::optional<std::string> groupInstanceId = {};
-  /// How many partitions each topic had when the group began to read it. A transaction stores this with its offsets, so
-  /// that the group can recognize a new partition. Empty if auto.offset.reset is set.
-  std::map<std::string, std::int32_t> initialPartitionCounts = {};
+  /// For each topic, the metadata that a transaction stores with offsets that have none. The group recognizes a new
+  /// partition or topic by it. Empty if auto.offset.reset is set.
+  std::map<std::string, std::string> commitNotes = {};
 };
 
 /// A group member's subscription (org.apache.kafka.clients.consumer.ConsumerPartitionAssignor.Subscription).

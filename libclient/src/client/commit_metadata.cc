@@ -1,28 +1,43 @@
 #include "client/commit_metadata.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 #include "base/text.h"
 
 namespace klamm::client {
 namespace {
 
-/// See docs/formats.md.
-constexpr std::string_view kNotePrefix = "klamm:partitions=";
+/// Removes a name and its number from the start of `text`.
+template <class Number>
+bool takeField(std::string_view& text, std::string_view name, Number& out) noexcept {
+  if (!text.starts_with(name)) return false;
+  const std::size_t end = std::min(text.find(',', name.size()), text.size());
+  const std::optional<Number> number = parseDecimal<Number>(text.substr(name.size(), end - name.size()));
+  if (number) out = *number;
+  text.remove_prefix(end);
+  return number.has_value();
+}
 
 }  // namespace
 
-std::string commitMetadata(const OffsetAndMetadata& offset, std::optional<std::int32_t> initialCount) {
-  if (!offset.metadata.empty() || !initialCount) return offset.metadata;
-  return std::string(kNotePrefix) + std::to_string(*initialCount);
+std::optional<CommitNote> CommitNote::parse(std::string_view metadata) noexcept {
+  CommitNote note;
+  if (!takeField(metadata, "klamm:partitions=", note.partitions)) return std::nullopt;
+  if (!takeField(metadata, ",subscription=", note.subscription) || !takeField(metadata, ",since=", note.since))
+    return CommitNote{.partitions = note.partitions};
+  return note;
 }
 
-std::optional<std::int32_t> initialCountIn(std::string_view metadata) noexcept {
-  if (!metadata.starts_with(kNotePrefix)) return std::nullopt;
-  return parseDecimal<std::int32_t>(metadata.substr(kNotePrefix.size()));
+std::string CommitNote::toString() const {
+  if (since < 0) return fmt::format("klamm:partitions={}", partitions);
+  return fmt::format("klamm:partitions={},subscription={},since={}", partitions, subscription, since);
 }
 
 void hideNotes(OffsetMap& committed) noexcept {
   for (auto& [partition, offset] : committed) {
-    if (initialCountIn(offset.metadata)) offset.metadata.clear();
+    if (CommitNote::parse(offset.metadata)) offset.metadata.clear();
   }
 }
 

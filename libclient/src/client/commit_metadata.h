@@ -1,5 +1,5 @@
 #pragma once
-// The note that a group keeps in the metadata of its commits, so that it can recognize a new partition later.
+// The note that a group keeps in the metadata of its commits, so that it can recognize a new partition or topic later.
 
 #include <klamm/record.h>
 
@@ -10,11 +10,16 @@
 
 namespace klamm::client {
 
-/// Returns the metadata to store with an offset: the application's if it has any, and otherwise the note.
-[[nodiscard]] std::string commitMetadata(const OffsetAndMetadata& offset, std::optional<std::int32_t> initialCount);
+/// See docs/formats.md. Threading: value type.
+struct CommitNote {
+  std::int32_t partitions = 0;     ///< of the topic, when the group began to read it
+  std::int32_t subscription = -1;  ///< a hash of the member's topics or pattern, or -1 without one
+  std::int64_t since = -1;         ///< when the group began with that subscription, in milliseconds since 1970
 
-/// Returns the number of partitions in a note, or nothing if the metadata is not a note.
-[[nodiscard]] std::optional<std::int32_t> initialCountIn(std::string_view metadata) noexcept;
+  /// Returns nothing if the metadata is not a note.
+  [[nodiscard]] static std::optional<CommitNote> parse(std::string_view metadata) noexcept;
+  [[nodiscard]] std::string toString() const;
+};
 
 /// Clears the notes, so that the application gets the metadata that it has committed.
 void hideNotes(OffsetMap& committed) noexcept;

@@ -4,6 +4,7 @@
 
 #include <set>
 #include <stop_token>
+#include <thread>
 
 #include "integration/clients/client_test.h"
 
@@ -33,6 +34,13 @@ class StartPositions : public ClientTest {
     admin().createPartitions({{topic, {.totalCount = partition + 1}}}).all.get();
     awaitLeaders(topic, partition + 1);
     produceNumbers(topic, 5, partition);
+  }
+  /// Writes the numbers from 10 on with the current time, whereas produceNumbers() dates its records before the group.
+  void produceNow(const std::string& topic, int count, std::int32_t partition) {
+    std::this_thread::sleep_for(2ms);  // timestamps have milliseconds
+    TextProducer producer(config());
+    for (const std::string& value : numbers(10, 10 + count))
+      producer.send({.topic = topic, .partition = partition, .value = value}).get();
   }
   void commit(const OffsetMap& offsets) { admin().alterConsumerGroupOffsets(group_, offsets).all.get(); }
   OffsetMap stored() { return admin().listConsumerGroupOffsets({{group_, std::nullopt}}).values.at(group_).get(); }
@@ -79,6 +87,25 @@ class StartPositions : public ClientTest {
     awaitLeaders(old + "-new", 1);
     produceNumbers(old + "-new", 3, 0, 10);
     EXPECT_EQ(pollValues(consumer, 3), numbers(10, 13));
+  }
+
+  /// `subscribe` gets the name of a topic that exists, and must also cover that name with "-new".
+  void readsATopicCreatedWhileStopped(const std::function<void(TextConsumer&, std::string)>& subscribe) {
+    const Config config = member({{"allow.auto.create.topics", "false"}});
+    const std::string old = makeFilledTopic(1);
+    {
+      TextConsumer consumer(config);
+      subscribe(consumer, old);
+      awaitCommits(consumer, 1);
+    }
+    admin().createTopics({newTopic(old + "-new", 2)}).all.get();
+    awaitLeaders(old + "-new", 2);
+    produceNow(old + "-new", 4, 0);
+    admin().deleteRecords({{{old + "-new", 0}, RecordsToDelete::beforeOffset(1)}}).all.get();
+    TextConsumer consumer(config);
+    subscribe(consumer, old);
+    EXPECT_EQ(pollValues(consumer, 3), numbers(11, 14));
+    EXPECT_EQ(consumer.position({old + "-new", 1}), 0);
   }
 
   const std::string group_ = uniqueName("starts");
@@ -164,6 +191,44 @@ TEST_F(StartPositions, TheBrokersPatternReadsATopicThatAppears) {
   readsATopicThatAppears(member({{"group.protocol", "consumer"}}), [](TextConsumer& consumer, std::string regex) {
     consumer.subscribe(SubscriptionPattern{regex});
   });
+}
+
+TEST_F(StartPositions, APatternReadsATopicCreatedWhileItWasStopped) {
+  readsATopicCreatedWhileStopped(
+      [](TextConsumer& consumer, std::string old) { consumer.subscribePattern(old + ".*"); });
+}
+
+TEST_F(StartPositions, AGroupReadsAListedTopicCreatedWhileItWasStopped) {
+  readsATopicCreatedWhileStopped(
+      [](TextConsumer& consumer, std::string old) { consumer.subscribe({old, old + "-new"}); });
+}
+
+TEST_F(StartPositions, ATopicThatIsAddedToTheSubscriptionIsNotReplayed) {
+  const std::string first = makeFilledTopic(1);
+  {
+    TextConsumer consumer(member());
+    consumer.subscribe({first});
+    awaitCommits(consumer, 1);
+  }
+  const std::string second = makeFilledTopic(1);
+  TextConsumer consumer(member());
+  consumer.subscribe({first, second});
+  awaitCommits(consumer, 2);
+  EXPECT_EQ(stored().at({second, 0}).offset, 5);
+}
+
+TEST_F(StartPositions, APartitionThatWasNeverCommittedContinuesWhereTheGroupBegan) {
+  const std::string topic = makeFilledTopic(2);
+  {
+    TextConsumer consumer(manualMember());
+    consumer.subscribe({topic});
+    awaitAssignment(consumer, 2);
+    consumer.commitSync({{{topic, 0}, {.offset = consumer.position({topic, 0})}}});
+  }
+  produceNow(topic, 2, 1);
+  TextConsumer consumer(manualMember());
+  consumer.subscribe({topic});
+  EXPECT_EQ(pollValues(consumer, 2), numbers(10, 12));
 }
 
 TEST_F(StartPositions, ANewGroupCommitsItsStartBeforeItReturnsARecord) {

@@ -351,7 +351,7 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   out.groupInstanceId = settings_.group.instanceId;
   if (settings_.reset.kind == ResetPolicy::Kind::Unset) {
     const MutexLock lock(shared_->mutex);
-    out.initialPartitionCounts = shared_->subscriptions.initialPartitions().counts();
+    out.commitNotes = shared_->subscriptions.initialPartitions().notes();
   }
   return {};
 }

@@ -113,9 +113,9 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
     return shared.subscriptions.validityOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
   };
   if (settings.reset.kind == ResetPolicy::Kind::Unset) {
-    hooks.initialCount = [&shared](const std::string& topic) {
+    hooks.note = [&shared](const std::string& topic) {
       const MutexLock lock(shared.mutex);
-      return shared.subscriptions.initialPartitions().countOf(topic);
+      return shared.subscriptions.initialPartitions().noteFor(topic);
     };
   }
   hooks.responded = [&shared, &clock = context.clock](TimePoint sentAt) {

@@ -26,7 +26,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "protocol/field_versions.h"
 
@@ -362,7 +361,7 @@ bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
 /// A topic gets an id only if all its offsets have one.
 protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit, bool includesUndecided) const {
   protocol::OffsetCommitRequest request;
-  std::optional<std::int32_t> initialCount;
+  std::string note;
   commit.isUndecided = false;
   for (const auto& [partition, offset] : commit.offsets) {
     // An offset has no topic id if we have not read its partition, or the broker has no ids. It cannot be judged.
@@ -379,14 +378,14 @@ protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit, bool 
     const Uuid id = hasId ? found->second : Uuid();
     if (request.topics.empty() || request.topics.back().name != partition.topic) {
       request.topics.push_back({.name = partition.topic, .topicId = id});
-      if (hooks_.initialCount) initialCount = hooks_.initialCount(partition.topic);
+      if (hooks_.note) note = hooks_.note(partition.topic);
     }
     if (request.topics.back().topicId != id) request.topics.back().topicId = {};
     auto& entry = request.topics.back().partitions.emplace_back();
     entry.partitionIndex = partition.partition;
     entry.committedOffset = offset.offset;
     entry.committedLeaderEpoch = offset.leaderEpoch.value_or(-1);
-    entry.committedMetadata = client::commitMetadata(offset, initialCount);
+    entry.committedMetadata = offset.metadata.empty() ? note : offset.metadata;
   }
   return request;
 }

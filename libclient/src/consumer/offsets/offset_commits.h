@@ -107,8 +107,8 @@ class OffsetCommits {
     std::function<void(ErrorCode, std::int32_t generation)> refused = {};
     /// See SubscriptionState::validityOf().
     std::function<OffsetValidity(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> validity = {};
-    /// See InitialPartitions::countOf(). If it is null, commits carry no note.
-    std::function<std::optional<std::int32_t>(const std::string& topic)> initialCount = {};
+    /// See InitialPartitions::noteFor(). If it is null, commits carry no note.
+    std::function<std::string(const std::string& topic)> note = {};
     std::function<void(TimePoint sentAt)> responded = {};  ///< an OffsetCommit request has a response
     /// run() has something to do. Only a successful commit is sure not to concern the rest of the member.
     std::function<void(bool concernsMember)> changed = {};

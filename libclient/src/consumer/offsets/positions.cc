@@ -27,7 +27,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
@@ -46,10 +45,11 @@ bool movesToNearest(const PartitionState& state) noexcept {
   return state.resetTo.kind == ResetPolicy::Kind::Unset && state.isOutOfRange;
 }
 
-/// Such a move needs both ends of the log. And by_duration (KIP-1106) starts at the end if no record is recent enough.
-/// That end is looked up first, because a later lookup would skip a record that arrives between the two.
+/// Such a move needs both ends of the log. And a reset to a time, as with by_duration (KIP-1106), starts at the end if
+/// no record is recent enough. That end is looked up first, or a record that arrives between the two would be skipped.
 bool needsEndFirst(const PartitionState& state) noexcept {
-  return (state.resetTo.kind == ResetPolicy::Kind::ByDuration || movesToNearest(state)) && !state.endAtReset;
+  const bool isToTime = state.resetTo.kind == ResetPolicy::Kind::ByDuration || state.resetTo.since;
+  return (isToTime || movesToNearest(state)) && !state.endAtReset;
 }
 
 /// Returns where a reset ends, given the result of its last lookup, or -1.
@@ -145,6 +145,7 @@ void Positions::notePartitionCount(const std::string& topic, const client::Clust
 
 void Positions::noteSubscribedTopics(const client::ClusterSnapshot& cluster) {
   SubscriptionState& subscriptions = shared_.subscriptions;
+  subscriptions.initialPartitions().noteTime(clock_.wallMillis());
   for (const std::string& topic : subscriptions.topics()) notePartitionCount(topic, cluster);
 
   if (!cluster.hasAllTopics || subscriptions.initialPartitions().hasAllMatches()) return;
@@ -260,11 +261,10 @@ void Positions::startLookup(std::vector<PendingPartition> requested, bool listsA
 void Positions::readNotes(const std::vector<PendingPartition>& requested, const OffsetMap& committed) {
   std::set<std::string_view> topics;
   for (const PendingPartition& pending : requested) topics.insert(pending.partition.topic);
-  for (const auto& [partition, offset] : committed) {
-    const std::optional<std::int32_t> count = client::initialCountIn(offset.metadata);
-    if (count && topics.contains(partition.topic))
-      shared_.subscriptions.initialPartitions().lower(partition.topic, *count);
-  }
+  InitialPartitions& initial = shared_.subscriptions.initialPartitions();
+  initial.noteTime(clock_.wallMillis());
+  for (const auto& [partition, offset] : committed)
+    initial.read(partition.topic, offset.metadata, topics.contains(partition.topic));
 }
 
 void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requested, bool listsAll,
@@ -317,7 +317,7 @@ std::int64_t Positions::resetTarget(const PartitionState& state) const {
   if (needsEndFirst(state)) return protocol::kLatestTimestamp;
   if (state.resetTo.kind != ResetPolicy::Kind::Unset) return state.resetTo.timestamp(clock_.wallMillis());
   const bool needsStart = movesToNearest(state) || shared_.subscriptions.initialPartitions().isNew(*state.name);
-  return needsStart ? protocol::kEarliestTimestamp : protocol::kLatestTimestamp;
+  return needsStart ? protocol::kEarliestTimestamp : state.resetTo.since.value_or(protocol::kLatestTimestamp);
 }
 
 void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
@@ -440,7 +440,8 @@ void Positions::logReset(const PartitionState& state, std::int64_t offset) const
   if (movesToNearest(state) && offset == state.position.offset) return;  // the log has that offset after all
 
   const std::int64_t target = resetTarget(state);
-  const char* place = "the first record within the duration";
+  const char* place =
+      state.resetTo.since ? "the first record since the group subscribed" : "the first record within the duration";
   if (target == protocol::kEarliestTimestamp) place = "the start of its log";
   if (target == protocol::kLatestTimestamp || offset == state.endAtReset) place = "the end of its log";
 

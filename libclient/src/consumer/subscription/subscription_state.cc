@@ -79,6 +79,9 @@ void PartitionState::tieToTopic() {
 
 Status SubscriptionState::subscribe(std::set<std::string> topics) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Topics) return mixedSubscriptionError("subscribe");
+  std::string names;
+  for (const std::string& topic : topics) names += topic + ',';
+  initialPartitions_.subscribe(names);
   type_ = SubscriptionType::Topics;
   topics_ = std::move(topics);
   ++topicsVersion_;
@@ -93,6 +96,7 @@ Status SubscriptionState::subscribePattern(const std::string& regex) {
   pattern_ = regex;
   matches_ = std::move(matches);
   type_ = SubscriptionType::Pattern;
+  initialPartitions_.subscribe(regex);
   initialPartitions_.setHasAllMatches(false);
   topics_.clear();
   ++topicsVersion_;
@@ -105,6 +109,7 @@ Status SubscriptionState::subscribeOnBroker(std::string regex) {
     return mixedSubscriptionError("subscribe");
   type_ = SubscriptionType::BrokerPattern;
   brokerPattern_ = std::move(regex);
+  initialPartitions_.subscribe(brokerPattern_);
   initialPartitions_.setHasAllMatches(false);
   return {};
 }
@@ -112,6 +117,7 @@ Status SubscriptionState::subscribeOnBroker(std::string regex) {
 Status SubscriptionState::assignByUser(const TopicPartitions& partitions) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Assigned) return mixedSubscriptionError("assign");
   type_ = SubscriptionType::Assigned;
+  initialPartitions_.subscribe({});
   assignByGroup(partitions);
   isNew_ = true;
   return {};
@@ -309,7 +315,9 @@ bool SubscriptionState::requestInitialReset(PartitionState& state) {
   // Deleting a topic removes its commits too. If we read the old topic, the check makes us read the new one from its
   // start, whereas "latest" would skip its first records.
   if (const auto before = revoked_.find(*state.name); before != revoked_.end()) inherit(state, before->second);
-  requestReset(state, defaultReset(state));
+  ResetPolicy policy = defaultReset(state);
+  if (policy.kind == ResetPolicy::Kind::Unset) policy.since = initialPartitions_.subscribedSince();
+  requestReset(state, policy);
   return true;
 }
 

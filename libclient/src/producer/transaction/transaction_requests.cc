@@ -13,7 +13,6 @@
 
 #include <utility>
 
-#include "client/commit_metadata.h"
 #include "client/errors/cause.h"
 #include "client/network/node_versions.h"
 #include "protocol/22_init_producer_id.h"
@@ -144,9 +143,8 @@ struct CoordinatorRequest {
       entry.partitionIndex = partition.partition;
       entry.committedOffset = offset.offset;
       entry.committedLeaderEpoch = offset.leaderEpoch.value_or(-1);
-      const auto count = group.initialPartitionCounts.find(partition.topic);
-      entry.committedMetadata = client::commitMetadata(
-          offset, count == group.initialPartitionCounts.end() ? std::nullopt : std::optional(count->second));
+      const auto note = offset.metadata.empty() ? group.commitNotes.find(partition.topic) : group.commitNotes.end();
+      entry.committedMetadata = note == group.commitNotes.end() ? offset.metadata : note->second;
     }
 
     selectProtocol();
