@@ -138,6 +138,19 @@ TEST_F(ShareConsumerTest, ARefusedRenewalOfWholeBatchesFailsNoAcknowledgement) {
   EXPECT_EQ(respondToAcknowledge(), "epoch 3, accept 0-1");
   EXPECT_EQ(poll(), "");
   EXPECT_EQ(results, Lines{"0,1 NONE"});
+  EXPECT_THAT(warnings, ::testing::Not(::testing::HasSubstr("lock")));
+}
+
+TEST(HeldRecords, RecordsThatAreNotRenewedGoFirst) {
+  std::vector<AcquiredPartition> arrived;
+  for (const Acquisition& from : {Acquisition{.name = {"t", 0}, .pacedAt = TimePoint()}, Acquisition{.name = {"t", 1}}})
+    arrived.emplace_back(from, makeBatch({.count = 2}), std::vector<AcquiredPartition::Range>{{0, 1, 1}}, true, 1000);
+  HeldRecords held;
+  held.add(arrived);
+  detail::FetchedRecords out;
+  EXPECT_FALSE(held.take(2, out, nullptr));
+  ASSERT_EQ(out.partitions.size(), 1U);
+  EXPECT_EQ(out.partitions[0].partition->partition, 1);
 }
 
 TEST_F(ShareConsumerTest, AcquiresOnlyForAPollThatFindsNothing) {

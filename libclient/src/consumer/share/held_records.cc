@@ -23,8 +23,12 @@ constexpr std::size_t kMaxSharePollBytes = std::size_t{64} * 1024 * 1024;
 }  // namespace
 
 void HeldRecords::add(std::vector<AcquiredPartition>& arrived) {
+  if (arrived.empty()) return;
   partitions_.insert(partitions_.end(), std::move_iterator(arrived.begin()), std::move_iterator(arrived.end()));
   arrived.clear();
+  // Only paced records are renewed, so those of other brokers would expire behind them.
+  std::stable_partition(partitions_.begin(), partitions_.end(),
+                        [](const AcquiredPartition& one) { return !one.acquisition().pacedAt; });
 }
 
 std::size_t HeldRecords::count(State state) const noexcept {

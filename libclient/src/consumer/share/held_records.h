@@ -42,7 +42,7 @@ class HeldRecords {
  private:
   void deliver(State state, const detail::FetchedRecords& offered) noexcept;
 
-  std::vector<AcquiredPartition> partitions_;  ///< in order of arrival
+  std::vector<AcquiredPartition> partitions_;  ///< in order of arrival, but the paced ones last
   std::size_t lastAcknowledged_ = 0;           ///< the partition that acknowledge() tries first
   std::uint64_t bytesTaken_ = 0;
   std::optional<Millis> lockTimeout_;

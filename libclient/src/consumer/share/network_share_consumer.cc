@@ -409,7 +409,7 @@ void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit
       acknowledgements.mayJoinFetch = fetches;
       acknowledgements.retriesUntil = commit ? commit->deadline : clock_.now() + settings_.client.apiTimeout;
       acknowledgements.commit = commit;
-      shared_.metrics.acknowledgementsSent += acknowledgements.size();
+      if (!acknowledgements.renewsUnread) shared_.metrics.acknowledgementsSent += acknowledgements.size();
       shared_.outgoing.push_back(std::move(acknowledgements));
     }
     unsent_.clear();
@@ -427,7 +427,6 @@ void NetworkShareConsumer::takeResults() {
       result = std::move(shared_.finished.front());
       shared_.finished.pop_front();
     }
-    if (result.renewsUnread) continue;
     held_.onResult(result);
     if (callback_) invokeCallback(result);
   }

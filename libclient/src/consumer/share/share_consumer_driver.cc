@@ -479,6 +479,8 @@ void ShareConsumerDriver::complete(Acknowledgements& result, TimePoint now) {
 }
 
 void ShareConsumerDriver::publish(ShareResults& results, bool endsFetch) {
+  // If such a renewal has failed because the locks are lost, the records' acknowledgements will say so.
+  std::erase_if(results.finished, [](const Acknowledgements& result) { return result.renewsUnread; });
   if (results.finished.empty() && !endsFetch) return;
 
   const TimePoint now = clock_.now();
