@@ -9,12 +9,12 @@
 namespace klamm::client {
 namespace {
 
-/// Removes a name and its number from the start of `text`.
+/// Removes a prefix and the number after it from the start of `text`.
 template <class Number>
-bool takeField(std::string_view& text, std::string_view name, Number& out) noexcept {
-  if (!text.starts_with(name)) return false;
-  const std::size_t end = std::min(text.find(',', name.size()), text.size());
-  const std::optional<Number> number = parseDecimal<Number>(text.substr(name.size(), end - name.size()));
+bool takeField(std::string_view& text, std::string_view prefix, Number& out) noexcept {
+  if (!text.starts_with(prefix)) return false;
+  const std::size_t end = std::min(text.find(',', prefix.size()), text.size());
+  const std::optional<Number> number = parseDecimal<Number>(text.substr(prefix.size(), end - prefix.size()));
   if (number) out = *number;
   text.remove_prefix(end);
   return number.has_value();
@@ -24,15 +24,15 @@ bool takeField(std::string_view& text, std::string_view name, Number& out) noexc
 
 std::optional<CommitNote> CommitNote::parse(std::string_view metadata) noexcept {
   CommitNote note;
-  if (!takeField(metadata, "klamm:partitions=", note.partitions)) return std::nullopt;
-  if (!takeField(metadata, ",subscription=", note.subscription) || !takeField(metadata, ",since=", note.since))
+  if (!takeField(metadata, "klamm:", note.partitions)) return std::nullopt;
+  if (!takeField(metadata, ",", note.subscription) || !takeField(metadata, ",", note.since))
     return CommitNote{.partitions = note.partitions};
   return note;
 }
 
 std::string CommitNote::toString() const {
-  if (since < 0) return fmt::format("klamm:partitions={}", partitions);
-  return fmt::format("klamm:partitions={},subscription={},since={}", partitions, subscription, since);
+  if (since < 0) return fmt::format("klamm:{}", partitions);
+  return fmt::format("klamm:{},{},{}", partitions, subscription, since);
 }
 
 void hideNotes(OffsetMap& committed) noexcept {

@@ -10,7 +10,7 @@
 
 namespace klamm::client {
 
-/// See docs/formats.md. Threading: value type.
+/// See docs/formats.md. It is short because all of a commit must fit in one batch. Threading: value type.
 struct CommitNote {
   std::int32_t partitions = 0;     ///< of the topic, when the group began to read it
   std::int32_t subscription = -1;  ///< a hash of the member's topics or pattern, or -1 without one

@@ -1,11 +1,13 @@
 // Where a consumer without auto.offset.reset starts: at the end only if its group is new.
 
+#include <fmt/format.h>
 #include <klamm/transform.h>
 
 #include <set>
 #include <stop_token>
 #include <thread>
 
+#include "base/murmur2.h"
 #include "integration/clients/client_test.h"
 
 namespace klamm::test {
@@ -229,6 +231,22 @@ TEST_F(StartPositions, APartitionThatWasNeverCommittedContinuesWhereTheGroupBega
   TextConsumer consumer(manualMember());
   consumer.subscribe({topic});
   EXPECT_EQ(pollValues(consumer, 2), numbers(10, 12));
+}
+
+TEST_F(StartPositions, AnOldGroupDoesNotReplayWhatAnExpiredCommitHasCovered) {
+  const std::string topic = makeTopic("starts", 2, {{"retention.ms", "-1"}});
+  const std::int64_t now = firstTimestamp();
+  const std::int64_t day = Millis(24h).count();
+  TextProducer producer(config());
+  producer.send({.topic = topic, .partition = 1, .timestamp = now - 8 * day, .value = "handled"}).get();
+  producer.send({.topic = topic, .partition = 1, .timestamp = now, .value = "waiting"}).get();
+  const std::string subscription = topic + ',';
+  const std::string note = fmt::format("klamm:2,{},{}", toPositive(murmur2(asBytes(subscription))), now - 30 * day);
+  commit({{{topic, 0}, {.offset = 0, .metadata = note}}});
+
+  TextConsumer consumer(manualMember());
+  consumer.subscribe({topic});
+  EXPECT_EQ(pollFirstValue(consumer), "waiting");
 }
 
 TEST_F(StartPositions, ANewGroupCommitsItsStartBeforeItReturnsARecord) {

@@ -38,6 +38,10 @@ namespace {
 
 using Phase = PartitionState::Phase;
 
+/// The default of offsets.retention.minutes. Older records may belong to a commit that has expired before the group's
+/// others, and would be handled twice.
+constexpr Millis kOffsetRetention = std::chrono::days(7);
+
 /// Without auto.offset.reset, a position that is out of range moves to the nearest offset that the log has. Going to
 /// the end would skip the backlog after retention. Going to the start would replay the whole log for an offset that is
 /// too high, such as one from another cluster.
@@ -316,8 +320,10 @@ void Positions::onCommittedOffsets(const std::vector<PendingPartition>& requeste
 std::int64_t Positions::resetTarget(const PartitionState& state) const {
   if (needsEndFirst(state)) return protocol::kLatestTimestamp;
   if (state.resetTo.kind != ResetPolicy::Kind::Unset) return state.resetTo.timestamp(clock_.wallMillis());
-  const bool needsStart = movesToNearest(state) || shared_.subscriptions.initialPartitions().isNew(*state.name);
-  return needsStart ? protocol::kEarliestTimestamp : state.resetTo.since.value_or(protocol::kLatestTimestamp);
+  if (movesToNearest(state) || shared_.subscriptions.initialPartitions().isNew(*state.name))
+    return protocol::kEarliestTimestamp;
+  if (!state.resetTo.since) return protocol::kLatestTimestamp;
+  return std::max(*state.resetTo.since, clock_.wallMillis() - kOffsetRetention.count());
 }
 
 void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
