@@ -447,7 +447,7 @@ void Positions::logReset(const PartitionState& state, std::int64_t offset) const
 
   const std::int64_t target = resetTarget(state);
   const char* place =
-      state.resetTo.since ? "the first record since the group subscribed" : "the first record within the duration";
+      state.resetTo.since ? "the first record that is new to the group" : "the first record within the duration";
   if (target == protocol::kEarliestTimestamp) place = "the start of its log";
   if (target == protocol::kLatestTimestamp || offset == state.endAtReset) place = "the end of its log";
 
