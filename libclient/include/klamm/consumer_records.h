@@ -91,8 +91,14 @@ class ConsumerRecords {
 
   [[nodiscard]] Iterator begin() const& noexcept { return all().begin(); }
   [[nodiscard]] Iterator end() const& noexcept { return all().end(); }
-  [[nodiscard]] MutableIterator begin() & noexcept;
-  [[nodiscard]] MutableIterator end() & noexcept;
+  [[nodiscard]] MutableIterator begin() & noexcept {
+    const Range range = all();
+    return range.template iteratorAt<MutableIterator>(0, 0, /*leavesMarks=*/!range.empty());
+  }
+  [[nodiscard]] MutableIterator end() & noexcept {
+    const Range range = all();
+    return range.template iteratorAt<MutableIterator>(range.endPartition_, range.end_, /*leavesMarks=*/false);
+  }
   void begin() const&& = delete;
   void end() const&& = delete;
 
@@ -153,18 +159,6 @@ inline auto ConsumerRecords<K, V>::all() const noexcept -> Range {
   else if (!kIsLazy && !range.empty())
     range.records_ = static_cast<std::vector<Record>*>(result_->built.get())->data();
   return range;
-}
-
-template <class K, class V>
-inline auto ConsumerRecords<K, V>::begin() & noexcept -> MutableIterator {
-  const Range range = all();
-  return range.template iteratorAt<MutableIterator>(0, 0, /*leavesMarks=*/!range.empty());
-}
-
-template <class K, class V>
-inline auto ConsumerRecords<K, V>::end() & noexcept -> MutableIterator {
-  const Range range = all();
-  return range.template iteratorAt<MutableIterator>(range.endPartition_, range.end_, /*leavesMarks=*/false);
 }
 
 template <class K, class V>
