@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {
@@ -27,7 +27,7 @@ std::optional<Arguments> readCall(const Command& command, const Call& call) {
 }
 
 std::string readTextFile(const std::string& path) {
-  auto text = readFile(path, ErrorCode::IoFailed, /*maxMiB=*/256);
+  auto text = readText(path, ErrorCode::IoFailed, /*maxMiB=*/256);
   constexpr std::string_view kOurWords = "cannot read";  // Kafka's tools have their own
   if (!text) throw ToolError("Unable to read file" + text.error().context().substr(kOurWords.size()));
   return *std::move(text);

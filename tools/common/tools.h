@@ -18,7 +18,7 @@ class ToolError : public std::runtime_error {
 /// Parses the arguments of `command` and checks its verb. Returns nullopt if it has handled --help or --version.
 [[nodiscard]] std::optional<Arguments> readCall(const Command& command, const Call& call);
 
-/// Returns the text of a file or pipe of at most 256 MiB.
+/// Returns the UTF-8 text of a file or pipe of at most 256 MiB; see readText().
 [[nodiscard]] std::string readTextFile(const std::string& path);
 
 }  // namespace klamm::tools

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "base/encoding.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 
 namespace klamm {
 namespace {
@@ -170,7 +170,7 @@ Result<Properties> Properties::parse(std::string_view text, std::string_view nam
 }
 
 Result<Properties> Properties::load(const std::string& path) {
-  KLAMM_TRY_ASSIGN(const std::string text, readFile(path, ErrorCode::IoFailed, /*maxMiB=*/16));
+  KLAMM_TRY_ASSIGN(const std::string text, readText(path, ErrorCode::IoFailed, /*maxMiB=*/16));
   return parse(text, path);
 }
 

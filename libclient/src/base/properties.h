@@ -17,7 +17,7 @@ namespace klamm {
 ///            two
 ///     tab\ and\=\u00e9   \t \n \r \f, a character as it is, or one by its UTF-16 code
 ///
-/// Bytes above 127 are passed through, so UTF-8 works (Java reads Latin-1). Threading: value type.
+/// A file must be UTF-8, whereas Java reads Latin-1. Threading: value type.
 class Properties {
  public:
   struct Entry {
