@@ -8,14 +8,14 @@
 #include <atomic>
 #include <set>
 
-#include "base/text.h"
-#include "base/time_text.h"
+#include "base/clock.h"
 #include "common/arguments.h"
 #include "common/client_log.h"
 #include "common/duration_option.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
 #include "inspect/topic_reader.h"
+#include "quick/filter_options.h"
 #include "quick/live_reader.h"
 #include "quick/record_printer.h"
 #include "quick/topic_check.h"
@@ -64,24 +64,6 @@ constexpr Option kTailOptions[] = {
     {"timeout", Takes::Value, "DURATION", "Give up on a node or registry that is silent for this long (default 20s)."},
 };
 
-std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_view option) {
-  if (!arguments.has(option)) return std::nullopt;
-  const std::string text = arguments.required(option);
-  if (const auto age = parseShortDuration(text)) return systemClock().wallMillis() - age->count();
-  if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) {
-    constexpr std::int64_t kYear1973 = 100'000'000'000;
-    if (*millis == 0 || *millis >= kYear1973) return millis;
-    throw UsageError(fmt::format("--{}: give an age a unit, as in 10m, and give a Unix time in milliseconds", option));
-  }
-  std::string time = text;
-  if (text.size() == 10) time += "T00:00:00";  // only a date
-  if (text.size() == 16) time += ":00";        // no seconds
-  std::ranges::replace(time, ' ', 'T');
-  if (const auto millis = parseDateTime(time)) return millis;
-  throw UsageError(
-      fmt::format("--{}: '{}' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z", option, text));
-}
-
 std::vector<std::string> tailTopics(const Arguments& arguments) {
   std::vector<std::string> topics;
   for (const auto* names : {&arguments.all("topic"), &arguments.words()}) {
@@ -103,23 +85,15 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
   for (const char* option : {"records", "offset"})
     if (arguments.int64(option).value_or(0) < 0)
       throw UsageError(fmt::format("--{} must be 0 or more; for the last N records, use -n N", option));
-  const auto since = timeOption(arguments, "since");
-  const auto until = timeOption(arguments, "until");
-  if (until && since > until)
-    throw UsageError("--until is before --since. An age counts back from now, as in --since 2h --until 1h");
-  return {.partition = arguments.int32("partition"),
-          .isBackward = starts == 0,
-          .since = since,
-          .until = until,
-          .isReadCommitted = config.get(klamm::config::isolationLevel, ClientKind::Consumer) == "read_committed",
-          .key = arguments.text("key"),
-          .text = arguments.textOr("grep", ""),
-          .isPattern = true,
-          .maxRecords = static_cast<std::size_t>(arguments.int64("records").value_or(starts == 0 ? 10 : INT64_MAX)),
-          .maxResultBytes = 64 << 20,
-          .maxScannedBytes = SIZE_MAX,
-          .timeout = durationOption(arguments, "timeout", kTailTimeout),
-          .decoder = decoder};
+  inspect::Search search = filterOptions(arguments);
+  search.isBackward = starts == 0;
+  search.isReadCommitted = config.get(klamm::config::isolationLevel, ClientKind::Consumer) == "read_committed";
+  search.maxRecords = static_cast<std::size_t>(arguments.int64("records").value_or(starts == 0 ? 10 : INT64_MAX));
+  search.maxResultBytes = 64 << 20;
+  search.maxScannedBytes = SIZE_MAX;
+  search.timeout = durationOption(arguments, "timeout", kTailTimeout);
+  search.decoder = decoder;
+  return search;
 }
 
 std::string keyValueFormat(std::string_view separator) {
