@@ -233,10 +233,14 @@ constexpr Change kProtoChanges[] = {
     {"optional M a = 1; message N {}", "optional N a = 1; message N {}", "but .M.N for", "but .M for"},
     {"map<bool, int32> a = 1;", "map<bool, int64> b = 1;", "OK", "OK"},
     {"map<bool, int32> a = 1;", "map<bool, string> a = 1;", "M.AEntry.value", "M.AEntry.value"},
-    {"optional bool a = 1;", "oneof o { bool a = 1; bool b = 2; }", "OK", "OK"},
+    {"optional bool a = 1;", "oneof o { bool a = 1; bool b = 2; }", "OK", "M.b: the reader lacks"},
     {"optional bool a = 1; optional bool b = 2;", "oneof o { bool a = 1; bool b = 2; }", "both 'a' and 'b'", "OK"},
-    {"oneof o { bool a = 1; }", "oneof o { bool a = 1; bool b = 2; }", "OK", "M.b: the reader's oneof 'o' lacks"},
-    {"oneof o { bool a = 1; } optional bool b = 2;", "oneof o { bool a = 1; bool b = 2; }", "both", "lacks"},
+    {"oneof o { bool a = 1; }", "oneof o { bool a = 1; bool b = 2; }", "OK", "M.b: the reader lacks"},
+    {"oneof o { bool a = 1; } optional bool b = 2;", "oneof o { bool a = 1; bool b = 2; }", "both", "OK"},
+    {"oneof o { bool a = 1; bool b = 2; }", "oneof p { bool a = 1; }", "M.b: the reader lacks", "OK"},
+    {"oneof o { bool a = 1; bool b = 2; }", "optional bool a = 1;", "M.b: the reader lacks", "OK"},
+    {"oneof o { bool a = 1; }", "oneof o { bool b = 2; }", "M.a: the reader lacks", "M.b: the reader lacks"},
+    {"oneof o { bool a = 1; bool b = 2; }", "optional bool c = 3;", "OK", "OK"},
     {"oneof o { bool a = 1; bool b = 2; }", "oneof p { bool a = 1; bool b = 2; }", "OK", "OK"},
 };
 

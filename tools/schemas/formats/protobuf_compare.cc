@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 
 #include "schemas/formats/protobuf.h"
@@ -76,11 +77,16 @@ class ProtoComparison {
       const Field* read = reader.FindFieldByNumber(written->number());
       if (!read && written->is_required()) report(written->full_name(), "the reader lacks this required field");
       const pb::OneofDescriptor* oneof = written->real_containing_oneof();
-      const pb::OneofDescriptor* kept = oneof ? reader.FindOneofByName(oneof->name()) : nullptr;
-      if (kept && !(read && read->containing_oneof() == kept))
-        report(written->full_name(), fmt::format("the reader's oneof '{}' lacks this field", kept->name()));
+      if (!read && oneof && survives(*oneof, reader))
+        report(written->full_name(), fmt::format("the reader lacks this field of the oneof '{}'", oneof->name()));
     }
     for (int i = 0; i < reader.real_oneof_decl_count(); ++i) checkExclusive(*reader.oneof_decl(i), writer);
+  }
+
+  /// A oneof may be removed only as a whole. Its name is not in the data, so it also lives on in any of its fields.
+  static bool survives(const pb::OneofDescriptor& oneof, const pb::Descriptor& reader) {
+    const auto isKept = [&](const Field* field) { return reader.FindFieldByNumber(field->number()) != nullptr; };
+    return reader.FindOneofByName(oneof.name()) != nullptr || std::ranges::any_of(fieldsOf(oneof), isKept);
   }
 
   /// A reader keeps only one field of a oneof. It would lose data if the writer can set two of them.
