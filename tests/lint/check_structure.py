@@ -23,7 +23,7 @@ MAX_FUNCTION = 60
 # The only public headers that include another library. They are optional, and use the application's version of it.
 ADAPTERS = [
     f"libclient/include/klamm/{name}.h"
-    for name in ("detail/asio_operations", "detail/otel_spans", "json_codec", "serdes/protobuf")
+    for name in ("detail/asio_operations", "detail/json_checks", "detail/otel_spans", "json_codec", "serdes/protobuf")
 ]
 
 INCLUDE = re.compile(r'^ *#include *[<"]([^>"]+)[>"]', re.M)

@@ -168,6 +168,7 @@ enum klamm_error_code {
   KLAMM_REGISTRY_UNAVAILABLE = -1021,        /* the schema registry is not available */
   KLAMM_REGISTRY_ACCESS_FAILED = -1022,      /* the schema registry cannot be used with these settings */
   KLAMM_BATCH_REJECTED = -1023,              /* another record of the same batch is not valid */
+  KLAMM_SCHEMA_MISMATCH = -1024,             /* the record has another type than its reader expects */
   KLAMM_OUT_OF_MEMORY = -1101,               /* memory allocation failed */
   KLAMM_UNEXPECTED = -1102                   /* an internal error in Klamm; see the message for details */
 };

@@ -16,6 +16,7 @@ from typing import Any, Protocol
 from . import _c as c
 from . import _clock, errors
 from ._driver import Call, Driver, log, run
+from ._error_text import text_of_error
 from ._library import Handle
 from ._native import Attempt, ConsumerRecord, take_attempt
 from ._serialization import Decoder, WouldBlock
@@ -48,7 +49,7 @@ def _describe(error: BaseException) -> tuple[bytes, bytes]:
     """Returns the exception's type and the reason, for the record's error headers."""
     name = type(error).__qualname__
     try:
-        text = str(error)
+        text = text_of_error(error)
     except Exception:
         text = ""
     if not text or not isinstance(error, (Reject, errors.RecordDeserializationError)):
@@ -194,7 +195,9 @@ class Handlers(abc.ABC):
             self._fail(attempt, c.VERDICT_REJECTED, error)
         elif self._is_stopping():  # the shutdown may be the cause
             if not is_cancelled:
-                log.warning("a handler failed during the stop, so its record stays unfinished: %r", error)
+                log.warning(
+                    "a handler failed during the stop, so its record stays unfinished: %s", _describe(error)[1].decode()
+                )
         elif is_cancelled or isinstance(error, errors.RegistryUnavailableError):
             self._fail(attempt, c.VERDICT_POSTPONED, error)
         else:

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from typing import Any, Generic, NoReturn, TypeAlias, TypeVar
 
 from . import _arguments, errors
+from ._error_text import text_of_error
 from ._native import ObservedHeaders, ConsumerRecord
 from ._types import Data, TopicPartition
 
@@ -154,7 +155,9 @@ def _raise_for(record: ConsumerRecord, is_key: bool, cause: BaseException) -> No
     if isinstance(cause, errors.SchemaMismatchError):
         error = errors.SchemaMismatchError(f"cannot deserialize {place}: {cause}")
     else:
-        error = errors.RecordDeserializationError(f"cannot deserialize {place}: {type(cause).__name__}: {cause}")
+        error = errors.RecordDeserializationError(
+            f"cannot deserialize {place}: {type(cause).__name__}: {text_of_error(cause)}"
+        )
     error.topic_partition, error.offset = TopicPartition(record.topic, record.partition), record.offset
     error.record, error.is_key = record, is_key
     raise error from cause

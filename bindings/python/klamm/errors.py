@@ -231,7 +231,7 @@ class RecordDeserializationError(SerializationError):
 
 
 class SchemaMismatchError(IllegalStateError, TypeError):
-    """A deserializer's classes cannot hold what the schema describes. The record may be good, so change the classes.
+    """A record has another type than the deserializer's schema, message or classes. It may be good, so change those.
 
     A Consumer keeps its position, a ShareConsumer releases the record, and a ParallelConsumer stops. They all set the
     attributes. Java's client has no counterpart.

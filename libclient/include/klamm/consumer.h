@@ -129,8 +129,8 @@ class Consumer {
   /// FencedInstanceIdException.
   ///
   /// A deserializer that asks a schema registry can block past `timeout`, but wakeup() and `stop` interrupt it. Its
-  /// RegistryUnavailableException or RegistryAccessException keeps its type (see AtRecord). The record may be good, so
-  /// poll again instead of seeking.
+  /// RegistryUnavailableException, RegistryAccessException or SchemaMismatchException keeps its type (see AtRecord).
+  /// The record may be good, so remove the cause instead of seeking.
   ///
   /// This is a cancellation point for pthread_cancel(), so do not call it from a noexcept function on a thread that may
   /// be cancelled. Listeners, callbacks and deserializers run with cancellation disabled.

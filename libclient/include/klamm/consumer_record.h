@@ -120,8 +120,8 @@ class KLAMM_EXPORT RecordDeserializationException : public SerializationExceptio
   SerializationRole origin_;
 };
 
-/// The form in which poll() throws RegistryUnavailableException and RegistryAccessException. The position stays at the
-/// record, and it holds up the other partitions too, unless you pause its partition:
+/// The form in which poll() throws RegistryUnavailableException, RegistryAccessException and SchemaMismatchException.
+/// The position stays at the record, and it holds up the other partitions too, unless you pause its partition:
 ///
 ///     catch (const klamm::AtRecord<klamm::RegistryAccessException>& e) { consumer.pause({e.topicPartition()}); }
 ///

@@ -3,10 +3,10 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/json_checks.h>
 #include <klamm/exceptions.h>
 #include <klamm/serializer.h>
 
-#include <cmath>
 #include <concepts>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -20,7 +20,8 @@ namespace klamm {
 ///     template <> struct klamm::Codec<Order> : klamm::JsonCodec<Order> {};
 ///
 /// It throws SerializationException if nlohmann-json fails, for NaN and infinity, and if a value is more than 100
-/// levels deep. nlohmann-json narrows numbers silently: an int field reads both 4294967297 and 1.5 as 1.
+/// levels deep. It also refuses a number that does not fit its field, such as 4294967297 or 1.5 for an int. That check
+/// converts the value back to JSON, so it needs T's to_json(). Errors never quote a value.
 /// Threading: stateless, so thread-safe.
 template <class T>
 class JsonCodec {
@@ -29,10 +30,10 @@ class JsonCodec {
   [[nodiscard]] static std::string encode(const T& value) {
     try {
       const nlohmann::json& json = value;
-      check(json, kMaxDepth);
+      detail::JsonChecks::checkValue(json);
       return json.dump();
     } catch (const nlohmann::json::exception& thrown) {
-      throwError({ErrorCode::SerializationFailed, thrown.what()});
+      detail::JsonChecks::rethrow(thrown);
     }
   }
 
@@ -40,26 +41,19 @@ class JsonCodec {
   [[nodiscard]] static T decode(std::string_view text) {
     try {
       auto json = nlohmann::json::parse(text.begin(), text.end());
-      check(json, kMaxDepth);
-      if constexpr (std::same_as<T, nlohmann::json>)
+      [[maybe_unused]] const bool hasWideNumber = detail::JsonChecks::checkValue(json);
+      if constexpr (std::same_as<T, nlohmann::json>) {
         return json;
-      else
-        return json.template get<T>();
+      } else {
+        T value = json.template get<T>();
+        if constexpr (std::constructible_from<nlohmann::json, const T&>) {
+          if (hasWideNumber) detail::JsonChecks::checkNumbers(json, value);
+        }
+        return value;
+      }
     } catch (const nlohmann::json::exception& thrown) {
-      throwError({ErrorCode::SerializationFailed, std::string(thrown.what()).substr(0, 400)});  // it quotes the input
+      detail::JsonChecks::rethrow(thrown);
     }
-  }
-
- private:
-  static constexpr int kMaxDepth = 100;
-
-  /// Parsing and destroying do not recurse, but converting, copying and printing do.
-  static void check(const nlohmann::json& json, int levelsLeft) {
-    if (json.is_number_float() && !std::isfinite(json.get<double>()))  // dump() would write null
-      throwError({ErrorCode::SerializationFailed, "JSON cannot represent NaN or infinity"});
-    if (!json.is_structured()) return;
-    if (levelsLeft == 0) throwError({ErrorCode::SerializationFailed, "the JSON is more than 100 levels deep"});
-    for (const nlohmann::json& item : json) check(item, levelsLeft - 1);
   }
 };
 

@@ -57,6 +57,7 @@ class ParallelConsumer {
   /// and timestamp. A record that cannot be deserialized is rejected, unless the deserializer throws
   /// RetriableException. A schema registry's failure never moves a record to another topic: after
   /// RegistryUnavailableException the record is retried without a limit, and RegistryAccessException ends the run.
+  /// So does SchemaMismatchException.
   ///
   /// Throws RecordProcessingException if a failed record has nowhere to go, and the exceptions of Consumer::poll() and
   /// Admin::createTopics(). It first stops as stop() does. Unreachable brokers are retried without a limit, except
@@ -178,6 +179,8 @@ std::optional<T> ParallelConsumer<K, V>::field(Deserializer<T>* deserializer, co
   } catch (const RetriableException&) {
     throw;
   } catch (const RegistryAccessException&) {
+    throw;
+  } catch (const SchemaMismatchException&) {
     throw;
   } catch (const WakeupException&) {
     throwError({ErrorCode::RegistryUnavailable, "the deserializer was interrupted"});  // uses up no attempt

@@ -90,8 +90,9 @@ class KLAMM_EXPORT Serializer {
 
 /// Turns bytes into a key or value; pass it in ConsumerOptions. It is never called for null, which becomes
 /// std::nullopt. Throw to report a failure; poll() then throws RecordDeserializationException, unless the failure is
-/// RegistryUnavailableException, RegistryAccessException or WakeupException. If it calls another deserializer, pass on
-/// the context and those exceptions. As in Java, it may be called again for the same record.
+/// RegistryUnavailableException, RegistryAccessException, SchemaMismatchException or WakeupException. If it calls
+/// another deserializer, pass on the context and those exceptions. As in Java, it may be called again for the same
+/// record.
 /// Threading: runs inside poll(), and must not call poll() or unsubscribe(). A ParallelConsumer calls it from several
 /// threads at once.
 template <class T>

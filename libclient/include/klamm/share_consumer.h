@@ -87,8 +87,9 @@ class ShareConsumer {
   /// In explicit mode, throws IllegalStateException if a record of the last poll is not acknowledged.
   ///
   /// If a record cannot be deserialized, returns the records before it. The next call releases it and throws
-  /// RecordDeserializationException. If only the schema registry failed (see AtRecord), the next call tries the record
-  /// again. A damaged batch is rejected, with CorruptRecordException. Keep polling after all of these.
+  /// RecordDeserializationException or SchemaMismatchException. If only the schema registry failed (see AtRecord), the
+  /// next call tries the record again. A damaged batch is rejected, with CorruptRecordException. Keep polling after all
+  /// of these.
   ///
   /// Throws UnsupportedVersionException if the cluster has no share groups. May also throw WakeupException,
   /// TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException, GroupMaxSizeReachedException, or

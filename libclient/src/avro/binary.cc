@@ -28,7 +28,7 @@ bool Traversal::missing(const Field& field) {
 
 bool Traversal::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
 bool Traversal::inItem(std::size_t index) { return inPart(fmt::format("[{}]", index)); }
-bool Traversal::inEntry(std::string_view key) { return inPart(fmt::format("[{}]", excerpt(key))); }
+bool Traversal::inEntry() { return inPart("[*]"); }
 
 bool Traversal::inPart(const std::string& part) {
   if (!problem_.path.starts_with("..")) problem_.path.insert(0, problem_.path.size() < 300 ? part : "..");
@@ -52,7 +52,7 @@ bool BinaryInput::readBlock(const Node& node, std::size_t itemSize, std::size_t&
   if (items > remaining()) {
     const AvroType item = node.children[0]->type;
     const bool mayBeEmpty = item == AvroType::Null || item == AvroType::Record || item == AvroType::Fixed;
-    if (node.type == AvroType::Map || !mayBeEmpty) return refuse("the data ends too early for {} items", items);
+    if (node.type == AvroType::Map || !mayBeEmpty) return refuse("the data ends too early for its items");
   }
   count = static_cast<std::size_t>(items);
   return spend(items, itemSize + kValueCost);
@@ -108,7 +108,7 @@ bool BinaryOutput::writeLarge(std::string_view bytes) {
 
 bool BinaryOutput::writeFloat(double value) {
   const auto narrow = static_cast<float>(value);
-  return std::isinf(narrow) && !std::isinf(value) ? refuse("{} is out of range for a float", value) : writeRaw(narrow);
+  return std::isinf(narrow) && !std::isinf(value) ? refuse("the number is out of range for a float") : writeRaw(narrow);
 }
 
 bool BinaryOutput::writeUtf8(std::string_view text) {
@@ -123,7 +123,7 @@ bool BinaryOutput::writeText(const Node& node, std::string_view text) {
     return text.size() == node.size ? writeFixed(text)
                                     : refuse("expected {} bytes, but got {}", node.size, text.size());
   const std::size_t index = node.find(text);
-  return index == kNone ? unknown(node, text) : writeCount(index);
+  return index == kNone ? refuse("the text is not a symbol of {}", node.describe()) : writeCount(index);
 }
 
 }  // namespace klamm::avro

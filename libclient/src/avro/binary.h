@@ -67,7 +67,8 @@ T load(const void* from) {
 
 /// The base of the classes that walk recursively over a value or a schema. An error must name the path of the bad
 /// field, but tracking that path would slow down every success. So a failing step only calls refuse() and returns
-/// false. Each caller then adds its own part of the path with inField(), inItem() or inEntry(). Threading: one thread.
+/// false. Each caller then adds its own part of the path with inField(), inItem() or inEntry(). Errors end up in
+/// logs, so they never quote a value or a map's key. Threading: one thread.
 class Traversal {
  public:
   /// Returns the failure as "Order.lines[2].cents: cause".
@@ -90,7 +91,7 @@ class Traversal {
   [[gnu::cold, gnu::noinline]] bool missing(const Field& field);
   [[gnu::cold, gnu::noinline]] bool inField(std::string_view name);
   [[gnu::cold, gnu::noinline]] bool inItem(std::size_t index);
-  [[gnu::cold, gnu::noinline]] bool inEntry(std::string_view key);
+  [[gnu::cold, gnu::noinline]] bool inEntry();
   [[gnu::cold, gnu::noinline]] bool inPart(const std::string& part);
 
   bool enter() {
@@ -153,14 +154,14 @@ class BinaryInput : public Traversal {
   bool readInteger(AvroType type, std::int64_t& value) {
     if (!readLong(value)) return false;
     if (type == AvroType::Long || std::in_range<std::int32_t>(value)) return true;
-    return refuse("{} is out of range for an int", value);
+    return refuse("the number is out of range for an int");
   }
   bool readIndex(std::size_t count, std::size_t& index) {
     std::int64_t value = 0;
     if (!readLong(value)) return false;
     index = static_cast<std::size_t>(value);
     if (static_cast<std::uint64_t>(value) < count) return true;
-    return refuse("the index {} is out of range; the schema has {} choices", value, count);
+    return refuse("the index is out of range; the schema has {} choices", count);
   }
   bool readFixed(std::uint64_t size, std::string_view& bytes) {
     if (size > remaining()) return refuse("the data ends too early");
@@ -182,7 +183,7 @@ class BinaryInput : public Traversal {
     if (!readRaw(byte)) return false;
     value = byte != 0;
     if (byte <= 1) return true;
-    return refuse("a boolean must be 0 or 1, not {}", byte);
+    return refuse("a boolean must be 0 or 1");
   }
 
   /// Reads an array or a map. Calls grow(total) before each block, and item(index, key) for each item, which takes
@@ -199,7 +200,7 @@ class BinaryInput : public Traversal {
       for (const std::size_t blockEnd = index + count; index != blockEnd; ++index) {
         std::string_view key;
         if (isMap && !readString(key)) return false;
-        if (!item(index, key)) return isMap ? inEntry(key) : inItem(index);
+        if (!item(index, key)) return isMap ? inEntry() : inItem(index);
       }
     }
     return false;
@@ -255,7 +256,7 @@ class BinaryOutput : public Traversal {
   bool writeInteger(const Node& node, std::int64_t value) {
     if (node.type == AvroType::Long || (node.type == AvroType::Int && std::in_range<std::int32_t>(value)))
       return writeLong(value);
-    if (node.type == AvroType::Int) return refuse("{} is out of range for an int", value);
+    if (node.type == AvroType::Int) return refuse("the number is out of range for an int");
     return node.type == AvroType::Float ? writeRaw(static_cast<float>(value)) : writeRaw(static_cast<double>(value));
   }
   /// Writes a float or a double.

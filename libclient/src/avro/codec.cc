@@ -7,6 +7,7 @@
 
 #include "avro/avro.h"
 #include "avro/decimal.h"
+#include "base/read_text.h"
 
 namespace klamm {
 namespace {
@@ -24,7 +25,8 @@ AvroSchema AvroSchema::parse(std::string_view text, const std::vector<std::strin
   std::vector<avro::Import> numbered;
   for (const std::string_view import : imports)
     numbered.push_back({import, "import " + std::to_string(numbered.size() + 1)});
-  return valueOrThrow(avro::parseSchema(text, numbered, validation));
+  const std::string utf8 = valueOrThrow(checkedText(std::string(text), "the schema", ErrorCode::IllegalArgument));
+  return valueOrThrow(avro::parseSchema(utf8, numbered, validation));
 }
 
 AvroType AvroSchema::type() const noexcept { return state_->root->type; }

@@ -42,6 +42,13 @@ std::string digitsOf(std::string magnitude) {
   return {digits.rbegin(), digits.rend()};
 }
 
+char signOf(char byte) { return (byte & 0x80) != 0 ? '\xFF' : '\0'; }
+
+std::string_view withoutPadding(std::string_view bytes) {
+  while (bytes.size() > 1 && bytes[0] == signOf(bytes[1])) bytes.remove_prefix(1);
+  return bytes;
+}
+
 }  // namespace
 
 bool isNumberText(std::string_view text) {
@@ -58,7 +65,7 @@ bool isNumberText(std::string_view text) {
 }
 
 Result<std::string> unscaledText(std::string_view number, int precision, int scale) {
-  if (!isNumberText(number)) return fail(ErrorCode::IllegalArgument, excerpt(number) + " is not a number");
+  if (!isNumberText(number)) return fail(ErrorCode::IllegalArgument, "the text is not a number");
   std::int64_t zeros = scale;
   const std::size_t exponent = number.find_first_of("eE");
   if (exponent != kNone)
@@ -78,7 +85,7 @@ Result<std::string> unscaledText(std::string_view number, int precision, int sca
   precision = std::min(precision, kMaxDecimalDigits);
   if (zeros < 0 || std::ssize(digits) + zeros > precision)
     return fail(ErrorCode::IllegalArgument,
-                fmt::format("{:.40} does not fit a decimal with precision {} and scale {}", number, precision, scale));
+                fmt::format("the number does not fit a decimal with precision {} and scale {}", precision, scale));
   digits.append(static_cast<std::size_t>(zeros), '0');
   return fmt::format("{}{}", number[0] == '-' ? "-" : "", digits);
 }
@@ -94,21 +101,18 @@ Result<Bytes> decimalBytes(std::string_view integer, std::size_t size) {
       carry >>= 8;
     }
   }
-  const auto signOf = [](std::byte byte) { return byte >= std::byte{0x80} ? std::byte{0xFF} : std::byte{0}; };
-  while (bytes.size() > 1 && bytes.back() == signOf(bytes[bytes.size() - 2])) bytes.pop_back();
+  const auto paddingFor = [](std::byte byte) { return byte >= std::byte{0x80} ? std::byte{0xFF} : std::byte{0}; };
+  while (bytes.size() > 1 && bytes.back() == paddingFor(bytes[bytes.size() - 2])) bytes.pop_back();
   if (size > 0 && bytes.size() > size)
     return fail(ErrorCode::IllegalArgument, fmt::format("the decimal does not fit {} bytes", size));
-  if (size > 0) bytes.resize(size, signOf(bytes.back()));
+  if (size > 0) bytes.resize(size, paddingFor(bytes.back()));
   return Bytes(bytes.rbegin(), bytes.rend());
 }
 
 std::optional<std::string> decimalText(const Node& decimal, std::string_view bytes) {
   if (bytes.empty() || decimal.scale > kMaxDecimalDigits) return std::nullopt;
-  const auto signOf = [](char byte) { return (byte & 0x80) != 0 ? '\xFF' : '\0'; };
-  while (bytes.size() > 1 && bytes[0] == signOf(bytes[1])) {
-    if (decimal.type != AvroType::Fixed) return std::nullopt;
-    bytes.remove_prefix(1);
-  }
+  if (decimal.type != AvroType::Fixed && withoutPadding(bytes).size() != bytes.size()) return std::nullopt;
+  bytes = withoutPadding(bytes);
   if (bytes.size() > kMaxDecimalDigits / 2) return std::nullopt;
   const bool isNegative = signOf(bytes[0]) != 0;
   std::string magnitude(bytes);
@@ -118,6 +122,15 @@ std::optional<std::string> decimalText(const Node& decimal, std::string_view byt
   std::string text = fmt::format("{}{:0>{}}", isNegative ? "-" : "", digits, decimal.scale + 1);
   if (decimal.scale > 0) text.insert(text.end() - decimal.scale, '.');
   return text;
+}
+
+std::optional<Bytes> rescaledDecimal(const Node& from, const Node& to, std::string_view bytes) {
+  const auto text = decimalText(from, withoutPadding(bytes));
+  if (!text) return std::nullopt;
+  const auto unscaled = unscaledText(*text, to.precision, to.scale);
+  if (!unscaled) return std::nullopt;
+  auto result = decimalBytes(*unscaled, to.size);
+  return result ? std::optional(*std::move(result)) : std::nullopt;
 }
 
 bool isMistakenText(const Node& decimal, std::string_view bytes) {

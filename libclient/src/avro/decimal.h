@@ -21,6 +21,8 @@ namespace klamm::avro {
 [[nodiscard]] Result<Bytes> decimalBytes(std::string_view integer, std::size_t size);
 /// Prints a decimal with all digits of its scale. Returns nullopt unless that text gives the same bytes again.
 [[nodiscard]] std::optional<std::string> decimalText(const Node& decimal, std::string_view bytes);
+/// Converts a decimal's bytes to another decimal type. Returns nullopt instead of rounding, or if they do not fit.
+[[nodiscard]] std::optional<Bytes> rescaledDecimal(const Node& from, const Node& to, std::string_view bytes);
 /// Returns true if a user has probably typed a number where a decimal's bytes are expected. That is the case if the
 /// bytes are a number with a decimal point, as in "12.34", or are digits that would exceed the precision as bytes.
 [[nodiscard]] bool isMistakenText(const Node& decimal, std::string_view bytes);

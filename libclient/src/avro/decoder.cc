@@ -10,6 +10,8 @@
 
 #include "avro/binary.h"
 #include "avro/codec.h"
+#include "avro/decimal.h"
+#include "avro/logical.h"
 
 namespace klamm::avro {
 namespace {
@@ -88,6 +90,8 @@ class Decoder : public BinaryInput {
     }
   }
 
+  [[nodiscard]] ErrorCode errorCode() const { return errorCode_; }
+
  private:
   using Kind = Shape::Kind;
   /// The memory of a map's entry without its value.
@@ -95,6 +99,7 @@ class Decoder : public BinaryInput {
 
   [[gnu::cold, gnu::noinline]] const ResolutionStep::Link* incompatible(const ResolutionStep& step) {
     refuse("{}", step.cause());
+    if (step.isMismatch()) errorCode_ = ErrorCode::SchemaMismatch;
     return nullptr;
   }
 
@@ -108,18 +113,41 @@ class Decoder : public BinaryInput {
     return link.step->isDirect ? &link : incompatible(*link.step);
   }
 
+  /// Reads an int or a long in the reader's unit.
+  bool number(const ResolutionStep& step, std::int64_t& value) {
+    return readInteger(step.from, value) && (step.addedDigits == 0 || rescale(step, value));
+  }
+
+  [[gnu::cold, gnu::noinline]] bool rescale(const ResolutionStep& step, std::int64_t& time) {
+    const auto converted = rescaledTime(time, step.addedDigits);
+    if (!converted) return refuse("the time is out of range for {}", step.reader->logicalType);
+    time = *converted;
+    return true;
+  }
+
+  /// Points `content` at the converted decimal, which is valid until the next call.
+  [[gnu::cold, gnu::noinline]] bool rescale(const ResolutionStep& step, std::string_view& content) {
+    const Node& reader = *step.reader;
+    auto converted = rescaledDecimal(*step.writer, reader, content);
+    if (!converted)
+      return refuse("the number does not fit a decimal with precision {} and scale {}", reader.precision, reader.scale);
+    decimal_ = *std::move(converted);
+    content = asText(decimal_);
+    return spend(decimal_.size(), kValueCost);
+  }
+
   bool integer(const ResolutionStep& step, const Binding& binding, void* to) {
     const Shape& shape = *binding.shape;
     std::int64_t stored = 0;
-    if (!readInteger(step.from, stored)) return false;
+    if (!number(step, stored)) return false;
     std::int64_t value = 0;
     if (__builtin_mul_overflow(stored, std::int64_t{binding.ticksPerUnit}, &value))
-      return refuse("{} is out of range for the C++ type", stored);
+      return refuse("the number is out of range for the C++ type");
     storeInteger(shape, value, to);
     if (shape.isSigned && shape.size == 8) return true;
     const std::int64_t rest = value >> (shape.size * 8 - (shape.isSigned || shape.size == 8 ? 1 : 0));
     if (rest == 0 || (shape.isSigned && rest == -1)) return true;
-    return refuse("{} is out of range for the C++ type", value);
+    return refuse("the number is out of range for the C++ type");
   }
 
   template <class T>
@@ -146,8 +174,10 @@ class Decoder : public BinaryInput {
   }
 
   bool text(const ResolutionStep& step, std::string_view& content) {
-    if (step.from == AvroType::Fixed) return readFixed(step.writer->size, content);
-    if (step.from != AvroType::Enum) return readString(content);
+    if (step.from != AvroType::Enum) {
+      const bool isRead = step.from == AvroType::Fixed ? readFixed(step.writer->size, content) : readString(content);
+      return isRead && (step.addedDigits == 0 || rescale(step, content));
+    }
     std::size_t index = 0;
     if (!symbol(step, index)) return false;
     content = step.reader->names->keys[index];
@@ -228,19 +258,19 @@ class Decoder : public BinaryInput {
       binding = binding->links[link->index].binding;
       if (!select(binding, to)) return false;
     }
-    std::int64_t number = 0;
+    std::int64_t whole = 0;
     switch (binding->fastPath) {
       case FastPath::Null:
         return true;
       case FastPath::Bool:
         return readBool(*static_cast<bool*>(to));
       case FastPath::Int:
-        if (!readInteger(AvroType::Int, number)) return false;
-        std::memcpy(to, &number, 4);
+        if (!readInteger(AvroType::Int, whole)) return false;
+        std::memcpy(to, &whole, 4);
         return true;
       case FastPath::Long:
-        if (!readInteger(step->from, number)) return false;
-        std::memcpy(to, &number, 8);
+        if (!number(*step, whole)) return false;
+        std::memcpy(to, &whole, 8);
         return true;
       case FastPath::Double:
         return real(*step, *static_cast<double*>(to));
@@ -306,7 +336,7 @@ class Decoder : public BinaryInput {
         return true;
       case AvroType::Int:
       case AvroType::Long:
-        return readInteger(step->from, Access::integer(to));
+        return number(*step, Access::integer(to));
       case AvroType::Float:
       case AvroType::Double:
         return real(*step, Access::real(to));
@@ -316,6 +346,7 @@ class Decoder : public BinaryInput {
         name(*step, to);
         return string(*step, Access::text(to));
       case AvroType::Bytes:
+        return string(*step, Access::text(to));
       case AvroType::String:
         return string(Access::text(to));
       case AvroType::Record:
@@ -378,6 +409,9 @@ class Decoder : public BinaryInput {
              return read(step.links[0].step, items[index]);
            });
   }
+
+  Bytes decimal_;
+  ErrorCode errorCode_ = ErrorCode::SerializationFailed;
 };
 
 }  // namespace
@@ -385,7 +419,7 @@ class Decoder : public BinaryInput {
 Status decode(const ResolutionStep& step, const Binding& binding, BytesView data, AvroLimits limits, void* value) {
   Decoder decoder(data, limits);
   if (decoder.read(&step, &binding, value)) return {};
-  return decoder.failure(*step.reader);
+  return decoder.failure(*step.reader, decoder.errorCode());
 }
 
 }  // namespace klamm::avro

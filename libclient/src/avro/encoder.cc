@@ -209,8 +209,7 @@ class Encoder : public BinaryOutput {
   using Kind = Shape::Kind;
 
   bool integer(const Binding& binding, std::int64_t value) {
-    if (!binding.shape->isSigned && value < 0)
-      return refuse("{} is out of range for a long", static_cast<std::uint64_t>(value));
+    if (!binding.shape->isSigned && value < 0) return refuse("the number is out of range for a long");
     if (const std::int64_t ticks = binding.ticksPerUnit; ticks > 1)
       value = value / ticks - (value % ticks < 0 ? 1 : 0);  // towards the past, as in Java
     return writeInteger(*binding.node, value);
@@ -219,7 +218,7 @@ class Encoder : public BinaryOutput {
   bool enumerator(const Binding& binding, std::int64_t value) {
     for (std::size_t i = 0; i < binding.links.size(); ++i)
       if (binding.links[i].position == value && binding.links[i].binding != nullptr) return writeCount(i);
-    return refuse("KLAMM_AVRO_SYMBOLS({}, ...) has no enumerator with the value {}", binding.shape->name, value);
+    return refuse("KLAMM_AVRO_SYMBOLS({}, ...) has no enumerator with this value", binding.shape->name);
   }
 
   [[gnu::noinline]] bool alternative(const Binding& binding, const void* from) {
@@ -267,7 +266,7 @@ class Encoder : public BinaryOutput {
 
   [[gnu::noinline]] bool map(const Binding& binding, const void* from) {
     const auto entry = [&](const std::string& key, const void* value) {
-      return (writeUtf8(key) && write(binding.links[0].binding, value)) || inEntry(key);
+      return (writeUtf8(key) && write(binding.links[0].binding, value)) || inEntry();
     };
     return openBlock(binding.shape->content(from).number) && binding.shape->forEach(from, entry) && closeBlock();
   }
@@ -340,7 +339,7 @@ class Encoder : public BinaryOutput {
       return block(values.size(), [&](std::size_t i) { return write(item, values[i]) || inItem(i); });
     const auto keys = value.keys();
     return block(keys.size(),
-                 [&](std::size_t i) { return (writeUtf8(keys[i]) && write(item, values[i])) || inEntry(keys[i]); });
+                 [&](std::size_t i) { return (writeUtf8(keys[i]) && write(item, values[i])) || inEntry(); });
   }
 
   [[gnu::noinline]] bool record(const Node& node, const AvroValue& value) {

@@ -15,7 +15,6 @@
 #include "avro/decimal.h"
 #include "avro/logical.h"
 #include "base/encoding.h"
-#include "base/peer_text.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -40,6 +39,14 @@ JsonTree::Type jsonTypeOf(AvroType type) {
     default:
       return JsonTree::Type::String;
   }
+}
+
+/// Describes a value without quoting it.
+std::string_view kindOf(const JsonTree& json) {
+  if (json.type == JsonTree::Type::Number)
+    return parseDecimal<std::int64_t>(json.text) ? "an integer" : "a number that is not a 64-bit integer";
+  static constexpr std::string_view kNames[] = {"null", "a boolean", "", "a string", "an array", "an object"};
+  return kNames[static_cast<std::size_t>(json.type)];
 }
 
 /// Returns true if a number that fits both branches belongs in the first.
@@ -70,7 +77,7 @@ class JsonEncoder : public BinaryOutput {
     if (isDefault_) return plain(node, json);
     if (jsonTypeOf(node.type) == Json::Object) {
       if (isRawList(json)) return enter() && rawList(node, json) && leave();
-      if (const JsonTree* item = json.repeatedItem()) return repeated(item->key);
+      if (const JsonTree* item = json.repeatedItem()) return repeated(node, item->key);
     } else if (const JsonTree* content = rawContent(json)) {
       return raw(node, *content);
     }
@@ -115,13 +122,12 @@ class JsonEncoder : public BinaryOutput {
     return refuse("the value's defaults and unions expand beyond the limit");
   }
 
-  bool mismatch(const Node& node, const JsonTree& json) {
-    if (json.type == Json::Array || json.type == Json::Object)
-      return expected(node, json.type == Json::Array ? "an array" : "an object");
-    return expected(node, json.type == Json::String ? excerpt(json.text) : shortened(json.text, 40));
-  }
+  bool mismatch(const Node& node, const JsonTree& json) { return expected(node, kindOf(json)); }
 
-  bool repeated(std::string_view key) { return refuse("the key {} appears twice", excerpt(key)); }
+  bool repeated(const Node& node, std::string_view key) {
+    if (node.type == AvroType::Map) return refuse("a key appears twice");
+    return refuse("the key {} appears twice", excerpt(key));
+  }
 
   bool real(const Node& node, const JsonTree& json) {
     constexpr double kInfinity = std::numeric_limits<double>::infinity();
@@ -146,12 +152,10 @@ class JsonEncoder : public BinaryOutput {
     } else if (json.type == Json::String) {
       if (const auto time = parseTime(logical, json.text)) return writeLong(*time);
     }
-    std::string found;
-    json.print(found);
     if (json.type == Json::Number && logical.kind != Kind::Uuid)
-      return refuse(R"(a number has no unit; write a {} such as "{}", or the stored number as {{"$raw":{:.40}}})",
-                    node.logicalType, logical.example, found);
-    return refuse(R"(expected a {} such as "{}", but got {:.100})", node.logicalType, logical.example, found);
+      return refuse(R"(a number has no unit; write a {} such as "{}", or the stored number as {{"$raw":NUMBER}})",
+                    node.logicalType, logical.example);
+    return refuse(R"(expected a {} such as "{}")", node.logicalType, logical.example);
   }
 
   /// Writes what is stored, without the checks of a logical type or of UTF-8.
@@ -204,7 +208,7 @@ class JsonEncoder : public BinaryOutput {
     const auto content = bytesOfJson(utf8);
     if (!content) return refuse("each character stands for one byte, so it must be U+0000 to U+00FF");
     if (node.isDecimal() && isMistakenText(node, *content))
-      return refuse("a string holds the bytes of a decimal; write {} without quotes", excerpt(*content));
+      return refuse("a string holds the bytes of a decimal; write the number without quotes");
     return writeText(node, *content);
   }
 
@@ -227,7 +231,7 @@ class JsonEncoder : public BinaryOutput {
       const JsonTree& item = json.items[i];
       if (node.type == AvroType::Map) writeString(item.key);
       if (!spend(item.key.size()) || !write(*node.children[0], item))
-        return node.type == AvroType::Map ? inEntry(item.key) : inItem(i);
+        return node.type == AvroType::Map ? inEntry() : inItem(i);
     }
     return writeCount(0);
   }
@@ -282,8 +286,7 @@ class JsonEncoder : public BinaryOutput {
     // A decimal's string holds its digits in the readable style, and its bytes in the standard style. Here the wrapper,
     // or its absence, suggests one style while the caller has named the other.
     if (type.isDecimal() && value.type == Json::String && isReadable_ == (content != nullptr))
-      return refuse("{} could be a decimal's digits or its bytes; write the number without quotes",
-                    excerpt(value.text));
+      return refuse("the string could be a decimal's digits or its bytes; write the number without quotes");
     return writeCount(node.find(type.label())) && write(type, value);
   }
 

@@ -1,6 +1,7 @@
 #include "avro/logical.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "base/time_text.h"
 
@@ -68,6 +69,13 @@ std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view 
       return std::nullopt;
   }
   return parser.isComplete() ? std::optional(value) : std::nullopt;
+}
+
+std::optional<std::int64_t> rescaledTime(std::int64_t value, int addedDigits) {
+  if (value == INT64_MIN || value == INT64_MAX) return value;
+  const std::int64_t factor = unitsPerSecond(std::abs(addedDigits));
+  if (addedDigits < 0) return value / factor - (value % factor < 0 ? 1 : 0);
+  return __builtin_mul_overflow(value, factor, &value) ? std::nullopt : std::optional(value);
 }
 
 const Node* optionalBranch(const Node& node) {

@@ -37,6 +37,10 @@ struct LogicalType {
 /// Drops the digits that are finer than the type's unit. Returns nullopt if the text is invalid or out of range.
 [[nodiscard]] std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view text);
 
+/// Gives a time `addedDigits` more digits of a second, or rounds it towards the past if that is negative. The least and
+/// the greatest value stay, because applications use them for "never". Returns nullopt after an overflow.
+[[nodiscard]] std::optional<std::int64_t> rescaledTime(std::int64_t value, int addedDigits);
+
 /// Returns the other branch of a union of null and one type, or nullptr.
 [[nodiscard]] const Node* optionalBranch(const Node& node);
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "avro/logical.h"
+
 namespace klamm::avro {
 namespace {
 
@@ -19,6 +21,31 @@ int closeness(const Node& writer, const Node& reader) {
   if (writer.label() == reader.label()) return 3;
   if (std::find(reader.aliases.begin(), reader.aliases.end(), writer.label()) != reader.aliases.end()) return 2;
   return shortName(writer.label()) == shortName(reader.label()) ? 1 : 0;
+}
+
+/// Outside a union there is nothing to choose, so a record's alias needs no namespace, just as its name needs none.
+bool isFormerRecord(const Node& writer, const Node& reader) {
+  const auto matches = [&](const std::string& alias) { return shortName(alias) == shortName(writer.label()); };
+  return writer.type == AvroType::Record && reader.type == AvroType::Record &&
+         std::ranges::any_of(reader.aliases, matches);
+}
+
+/// A plain type may gain or lose a logical type, except that a string is never a decimal's bytes.
+void resolveLogicalTypes(ResolutionStep& step) {
+  using Kind = LogicalType::Kind;
+  const auto validTypeOf = [](const Node& node) {
+    return node.logicalType == "decimal" && !node.isDecimal() ? LogicalType() : logicalTypeOf(node);
+  };
+  const LogicalType from = validTypeOf(*step.writer);
+  const LogicalType to = validTypeOf(*step.reader);
+  if (from.kind == Kind::None || to.kind == Kind::None)
+    step.changesMeaning = step.from != step.to && step.writer->isDecimal() != step.reader->isDecimal();
+  else if (from.kind != to.kind)
+    step.changesMeaning = true;
+  else if (from.kind == Kind::Decimal)
+    step.addedDigits = step.reader->scale - step.writer->scale;
+  else
+    step.addedDigits = to.fractionDigits - from.fractionDigits;
 }
 
 std::string renamed(const ResolutionStep& step) {
@@ -46,6 +73,8 @@ bool converts(AvroType from, AvroType to) noexcept {
 std::string ResolutionStep::cause() const {
   if (writer == nullptr) return "the two schemas are too complex to compare";
   if (from == to && closeness(*writer, *reader) == 0) return renamed(*this);
+  if (changesMeaning && writer->names)
+    return fmt::format("the writer's logical type {} cannot be read as {}", writer->logicalType, reader->logicalType);
   return fmt::format("the writer's {} cannot be read as {}", writer->describe(), reader->describe());
 }
 
@@ -88,12 +117,13 @@ void ResolutionPlan::resolve(ResolutionStep& step) {
     step.fails = step.links[0].step == nullptr;
     return;
   }
-  // Like Java, read a record of another name, although the compatibility check refuses it.
-  const bool areRecords = step.from == AvroType::Record && step.to == AvroType::Record;
-  step.isDirect = areRecords || (closeness(writer, reader) > 0 && writer.size == reader.size);
+  const bool matches = (closeness(writer, reader) > 0 && writer.size == reader.size) || isFormerRecord(writer, reader);
+  if (matches) resolveLogicalTypes(step);
+  step.isDirect = matches && !step.changesMeaning;
   step.fails = !step.isDirect;
+  // The compatibility check also lists the changes inside a renamed record.
+  if (step.from == AvroType::Record && step.to == AvroType::Record) resolveFields(step);
   if (step.fails) return;
-  if (areRecords) resolveFields(step);
   if (!writer.children.empty()) step.links.push_back({stepFor(*writer.children[0], *reader.children[0], &step)});
   if (step.from != AvroType::Enum) return;
   for (const std::string& symbol : writer.names->keys) {
@@ -143,15 +173,7 @@ void ResolutionPlan::resolveFields(ResolutionStep& step) {
 
 Status ResolutionPlan::checkLogicalTypes() const {
   for (const ResolutionStep& step : steps_) {
-    if (!step.isDirect) continue;
-    const Node& from = *step.writer;
-    const Node& to = *step.reader;
-    const bool areLogical = !from.logicalType.empty() && !to.logicalType.empty();
-    if (areLogical && from.scale != to.scale)
-      return fail(ErrorCode::SerializationFailed,
-                  fmt::format("{}: the scale changes from {} to {}", pathOf(&step), from.scale, to.scale));
-    if ((areLogical && from.logicalType != to.logicalType) ||
-        (from.type != to.type && from.isDecimal() != to.isDecimal()))
+    if (step.changesMeaning)
       return fail(ErrorCode::SerializationFailed, fmt::format("{}: {}", pathOf(&step), step.cause()));
   }
   return {};
@@ -165,14 +187,13 @@ std::vector<std::string> ResolutionPlan::incompatibilities() const {
       if (messages.size() < kMaxMessages)
         messages.push_back(fmt::format("{}{}{}: {}", pathOf(&step), field.empty() ? "" : ".", field, cause));
     };
-    if (step.fails) add(step.cause());
-    if (!step.isDirect) continue;
-    if (closeness(*step.writer, *step.reader) == 0) add(renamed(step));
+    if (step.fails && !step.changesMeaning) add(step.cause());
+    if (step.isDirect && closeness(*step.writer, *step.reader) == 0) add(renamed(step));
     for (const ResolutionStep::Link& link : step.added)
       if (link.step == nullptr)
         add("the reader's field has no default, and the writer's schema lacks it",
             step.reader->fields[link.index].name);
-    for (std::size_t i = 0; step.from == AvroType::Enum && i < step.links.size(); ++i)
+    for (std::size_t i = 0; step.isDirect && step.from == AvroType::Enum && i < step.links.size(); ++i)
       if (step.links[i].index == kNone)
         add(fmt::format("the reader's {} lacks the writer's symbol {} and has no default", step.reader->describe(),
                         step.writer->names->keys[i]));

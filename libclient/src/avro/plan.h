@@ -4,12 +4,15 @@
 // The data follows the writer's schema, but the application expects the reader's. The rules are in the section "Schema
 // Resolution" of Avro's specification:
 //
-//     record   fields match by name or alias; one that only the writer has is skipped, and one that only the reader
-//              has gets its default
+//     record   the record and its fields match by name or alias; a field that only the writer has is skipped, and one
+//              that only the reader has gets its default
 //     enum     symbols match by name; an unknown one becomes the reader's default
 //     union    the written branch is read as the reader's closest branch
 //     others   int widens to long, float or double, long to float or double, and float to double; string and bytes
 //              are interchangeable
+//
+// Beyond the specification, a time gets the reader's unit and a decimal the reader's scale. A logical type is never
+// read as one with another meaning. The compatibility check ignores logical types, as Confluent's does.
 //
 // A plan applies these rules once. It has one step for each pair of a writer's and a reader's type that data can reach.
 // A step that cannot work is kept and marked, because the data may never use it: it may be a union's branch. The
@@ -44,7 +47,9 @@ struct ResolutionStep {
   AvroType from = AvroType::Null;  ///< the writer's type
   AvroType to = AvroType::Null;    ///< the reader's type
   bool fails = false;
-  bool isDirect = false;  ///< neither type is a union, and the step does not fail
+  bool isDirect = false;        ///< neither type is a union, and the step does not fail
+  bool changesMeaning = false;  ///< it fails only because of its logical types
+  int addedDigits = 0;          ///< how many more digits of a fraction the reader's time or decimal has
   /// One for each of the writer's fields, symbols or branches. Otherwise one, for the items or the reader's branch.
   std::vector<Link> links = {};
   /// The fields that only the reader has. The step reads the default, and is null if there is none.
@@ -54,6 +59,8 @@ struct ResolutionStep {
 
   /// Returns why the step fails.
   [[nodiscard]] std::string cause() const;
+  /// Returns true if the step fails because of a type's name or meaning. The data is then good, but of another type.
+  [[nodiscard]] bool isMismatch() const { return changesMeaning || (writer != nullptr && writer->names); }
 };
 
 /// Threading: immutable, so thread-safe.
@@ -65,8 +72,7 @@ class ResolutionPlan {
   [[nodiscard]] const ResolutionStep& root() const { return steps_.front(); }
   /// Returns up to 100 messages. Each pair of types appears once, with its shortest path.
   [[nodiscard]] std::vector<std::string> incompatibilities() const;
-  /// Fails with SerializationFailed if a value would change its meaning. Resolution ignores logical types, so it would
-  /// read milliseconds as microseconds, or a decimal with another scale.
+  /// Fails with SerializationFailed if any step would change a value's meaning, such as from a date to a timestamp.
   [[nodiscard]] Status checkLogicalTypes() const;
 
  private:

@@ -171,8 +171,8 @@ const AvroValue* AvroValue::find(std::string_view key) const noexcept {
 const AvroValue& AvroValue::operator[](std::string_view key) const {
   if (const AvroValue* value = find(key)) return *value;
   requireType(*this, AvroType::Record, AvroType::Map);
-  throwError({ErrorCode::IllegalArgument,
-              fmt::format("the Avro {} does not contain {}", avro::keyword(type_), avro::excerpt(key))});
+  if (type_ == AvroType::Map) throwError({ErrorCode::IllegalArgument, "the Avro map does not contain the key"});
+  throwError({ErrorCode::IllegalArgument, "the Avro record does not contain " + avro::excerpt(key)});
 }
 
 const AvroValue& AvroValue::operator[](std::size_t index) const {

@@ -59,7 +59,9 @@ class TreeBuilder {
   }
   bool parse_error(std::size_t, const std::string&, const std::exception& error) {
     std::string_view cause = error.what();
-    cause = cause.substr(0, cause.find("; last read")).substr(cause.find(']') + 1, 200);
+    // The rest quotes the input.
+    cause =
+        cause.substr(0, std::min(cause.find("; last read"), cause.find(" parsing '"))).substr(cause.find(']') + 1, 200);
     constexpr std::string_view kPrefix = " parse error";
     error_ = cause.starts_with(kPrefix) ? fmt::format("invalid JSON{}", cause.substr(kPrefix.size()))
                                         : fmt::format("invalid JSON:{}", cause);

@@ -157,8 +157,8 @@ bool Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const st
     const MutexLock lock(mutex_);
     const Scheduler::FailureAction next = scheduler_.fail(pending, outcome, now);
     const bool endsRun = next == Scheduler::FailureAction::GiveUp && !failure_;
-    // Blocked means that the schema registry denies access. A dead-letter topic would not help, so run() throws the
-    // registry's own exception, without that advice.
+    // Blocked means a schema mismatch or a denial by the registry. A dead-letter topic would not help, so run() throws
+    // the deserializer's own exception, without that advice.
     if (next == Scheduler::FailureAction::GiveUp && outcome.verdict == detail::Verdict::Blocked)
       abortLocked(cause);
     else if (next == Scheduler::FailureAction::GiveUp)

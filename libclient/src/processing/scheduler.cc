@@ -418,7 +418,7 @@ Scheduler::FailureAction Scheduler::fail(PendingRecord& pending, const Outcome& 
 
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Failed);
   const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;
-  // Blocked means that the schema registry denies access, so the record may be good and must not move. It stays
+  // Blocked means a schema mismatch or a denial by the registry, so the record may be good and must not move. It stays
   // unfinished, as does a record with no topic to go to. No commit passes it, and the run ends.
   if (outcome.verdict == detail::Verdict::Blocked || (retry == nullptr && options_.deadLetterTopic.empty())) {
     deactivate(assignment);

@@ -31,10 +31,11 @@ std::string nameOf(const std::type_info& type) {
   return name ? name.get() : type.name();
 }
 
-/// A schema registry's failure says nothing about the record, so it must not lead to a retry or dead-letter topic.
+/// After a schema registry's failure or a schema mismatch, the record may be good, so it must stay in its topic.
 /// Postponed repeats the attempt later without counting it. Blocked ends the run.
 Verdict verdictOf(const std::exception& thrown) {
   if (dynamic_cast<const RegistryUnavailableException*>(&thrown) != nullptr) return Verdict::Postponed;
+  if (dynamic_cast<const SchemaMismatchException*>(&thrown) != nullptr) return Verdict::Blocked;
   return dynamic_cast<const RegistryAccessException*>(&thrown) != nullptr ? Verdict::Blocked : Verdict::Failed;
 }
 

@@ -38,7 +38,7 @@ WriteValue converting(const WriteValue& write, const AvroSchema& own, const Avro
     write(value, data);
     AvroValue converted;
     const Status status = avro::decode(plan->root(), {.kind = AvroShape::Kind::Value}, data, kOwnData, &converted);
-    if (!status) throwError(status.error());
+    if (!status) throwError({ErrorCode::SerializationFailed, status.error().context()});
     writer.write(converted, out);
   };
 }

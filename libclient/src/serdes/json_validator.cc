@@ -4,6 +4,7 @@
 #include "serdes/json_validator.h"
 
 #include <fmt/format.h>
+#include <klamm/detail/json_path.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -362,7 +363,8 @@ int draftNamed(std::string_view url) {
 bool appendPath(const JsonTree& from, const JsonTree* wanted, std::string& path) {
   const std::size_t size = path.size();
   for (const JsonTree& item : from.items) {
-    path += from.type == JsonType::Array ? fmt::format("[{}]", &item - from.items.data()) : '.' + item.key;
+    path +=
+        from.type == JsonType::Array ? fmt::format("[{}]", &item - from.items.data()) : detail::jsonPathStep(item.key);
     if (appendPath(item, wanted, path)) return true;
     path.resize(size);
   }

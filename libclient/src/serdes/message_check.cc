@@ -7,6 +7,7 @@
 
 #include "base/encoding.h"
 #include "base/peer_text.h"
+#include "base/read_text.h"
 
 namespace klamm::serdes {
 namespace {
@@ -37,15 +38,28 @@ std::string_view takeProtoToken(std::string_view& text) {
 }
 
 /// Some registries return a descriptor as it was registered.
-ProtoOutline::Path pathIn(const std::string& text, const ExpectedMessage& expected) {
+ProtoOutline outlineOf(const std::string& text, detail::OutlineProtobuf outline) {
   const auto descriptor = fromBase64(text);
-  return descriptor ? expected.findInDescriptor(*descriptor, expected.name)
-                    : ProtoOutline(text).find(expected.name, /*countsImplicit=*/false);
+  return descriptor ? ProtoOutline(outline(*descriptor)) : ProtoOutline(text);
+}
+
+/// Returns the names under which a writer's schema may have the expected message.
+std::vector<std::string> namesIn(const SchemaSource& writer, const detail::ExpectedMessage& expected) {
+  const auto hasIt = [&](const SchemaSource::Import& import) {
+    const ProtoOutline outline = outlineOf(import.text, expected.outline);
+    return outline.nameAt(outline.find(expected.name, /*countsImplicit=*/false)) == expected.name;
+  };
+  std::vector<std::string> names = expected.formerNames;
+  // A message that wraps the expected one may have the same name in another package.
+  if (std::ranges::none_of(writer.imports, hasIt))
+    names.insert(names.begin(), expected.name.substr(expected.package.empty() ? 0 : expected.package.size() + 1));
+  return names;
 }
 
 }  // namespace
 
 ProtoOutline::ProtoOutline(std::string_view text) {
+  text = withoutByteOrderMark(text);
   std::vector<std::size_t> open{0};
   std::size_t otherBlocks = 0;  // inside the innermost message: enums, oneofs, options and so on
   std::vector<std::string_view> words;
@@ -76,12 +90,12 @@ ProtoOutline::ProtoOutline(std::string_view text) {
   }
 }
 
-ProtoOutline::Path ProtoOutline::find(std::string_view fullName, bool countsImplicit) const {
-  if (!fullName.starts_with(package_)) return {};
+ProtoOutline::Path ProtoOutline::find(std::string_view wanted, bool countsImplicit) const {
+  if (wanted.starts_with(package_)) wanted.remove_prefix(package_.size());
   Path path;
   const Message* scope = &messages_[0];
-  for (std::size_t start = package_.size(); start <= fullName.size(); start += scope->name.size() + 1) {
-    const std::string_view name = fullName.substr(start, fullName.find('.', start) - start);
+  for (std::size_t start = 0; start <= wanted.size(); start += scope->name.size() + 1) {
+    const std::string_view name = wanted.substr(start, wanted.find('.', start) - start);
     const auto& nested = scope->nested;
     const auto found = std::ranges::find_if(nested, [&](std::size_t at) { return messages_[at].name == name; });
     if (found == nested.end()) return {};
@@ -103,29 +117,36 @@ std::string ProtoOutline::nameAt(const Path& path) const {
   return name;
 }
 
-MessageCheck::MessageCheck(const SchemaSource& writer, const ExpectedMessage& expected)
-    : name_(expected.name), outline_(writer.text), path_(pathIn(writer.text, expected)) {
-  const auto lacksIt = [&](const SchemaSource::Import& import) { return pathIn(import.text, expected).empty(); };
-  isRenamed_ = path_.empty() && std::ranges::all_of(writer.imports, lacksIt);
-  const Bytes prefix = SchemaTag::of({}, WireForm::Prefix, path_)->bytes;
+MessageCheck::MessageCheck(const SchemaSource& writer, const detail::ExpectedMessage& expected)
+    : name_(expected.name), outline_(outlineOf(writer.text, expected.outline)) {
+  for (const std::string& name : namesIn(writer, expected)) {
+    ProtoOutline::Path path = outline_.find(name, /*countsImplicit=*/false);
+    if (path.empty()) continue;
+    paths_.push_back(std::move(path));
+    // A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
+    path = outline_.find(name, /*countsImplicit=*/true);
+    if (outline_.nameAt(path).empty()) paths_.push_back(std::move(path));
+  }
+  if (paths_.empty()) return;
+  const Bytes prefix = SchemaTag::of({}, WireForm::Prefix, paths_[0])->bytes;
   encodedPath_.assign(prefix.begin() + kIdSize, prefix.end());
 }
 
 Status MessageCheck::takePath(Frame& frame) const {
-  const bool isExpected =
-      !path_.empty() && asText(frame.restOfHeader.value_or(frame.payload)).starts_with(asText(encodedPath_));
-  if (isExpected || isRenamed_) [[likely]]
+  if (!paths_.empty() && asText(frame.restOfHeader.value_or(frame.payload)).starts_with(asText(encodedPath_)))
+      [[likely]]
     return frame.takeMessagePath(nullptr);
   ProtoOutline::Path path;
   KLAMM_TRY(frame.takeMessagePath(&path));
+  if (std::ranges::find(paths_, path) != paths_.end()) return {};
   const std::string found = outline_.nameAt(path);
-  // A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
-  if (path == path_ || (found.empty() && path == outline_.find(name_, /*countsImplicit=*/true))) return {};
-  return fail(
-      ErrorCode::SerializationFailed,
-      fmt::format("the record holds the message {}, not {}",
-                  found.empty() ? fmt::format("with the indexes [{}]", fmt::join(path, ", ")) : printableText(found),
-                  name_));
+  if (!found.empty())
+    return fail(ErrorCode::SchemaMismatch,
+                fmt::format("the record holds the message {}, not {}; if that is a former name, pass it to "
+                            "protobufDeserializer()",
+                            printableText(found), name_));
+  if (outline_.isEmpty()) return fail(ErrorCode::SchemaMismatch, "the record's schema has no message " + name_);
+  return fail(ErrorCode::SerializationFailed, "the record's Protobuf message indexes name no message of its schema");
 }
 
 }  // namespace klamm::serdes

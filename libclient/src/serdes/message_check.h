@@ -3,7 +3,7 @@
 //
 // A Protobuf payload does not name its type, and one of another type usually parses without an error, into the wrong
 // fields. But the record's message path (wire_format.h) gives the type's position in the writer's schema. This file
-// finds the expected type's position in that schema, and compares the two.
+// finds the positions of the expected type and its former names in that schema, and compares them.
 
 #include <klamm/detail/schema_serdes.h>
 
@@ -17,12 +17,6 @@
 
 namespace klamm::serdes {
 
-/// Threading: value type.
-struct ExpectedMessage {
-  std::string name = {};  ///< the full name
-  detail::FindProtobufMessage findInDescriptor = nullptr;
-};
-
 /// The names and nesting of the messages in a .proto file. It scans the text itself, because this library does not link
 /// libprotobuf, and not every registry can return a descriptor. Any text is safe; a malformed one gives a partial list.
 /// Threading: immutable.
@@ -32,11 +26,12 @@ class ProtoOutline {
 
   explicit ProtoOutline(std::string_view text);
 
-  /// Returns an empty path if there is no such message. Java counts only the declared messages, while protoc's
-  /// descriptors also have one for each map and group.
-  [[nodiscard]] Path find(std::string_view fullName, bool countsImplicit) const;
+  /// Takes a name with or without the package. Returns an empty path if there is no such message. Java counts only the
+  /// declared messages, while protoc's descriptors also have one for each map and group.
+  [[nodiscard]] Path find(std::string_view wanted, bool countsImplicit) const;
   /// Counts as Java does. Returns an empty name if there is no such message.
   [[nodiscard]] std::string nameAt(const Path& path) const;
+  [[nodiscard]] bool isEmpty() const noexcept { return messages_.size() == 1; }
 
  private:
   struct Message {
@@ -53,19 +48,16 @@ class ProtoOutline {
 /// For the records of one schema. Threading: immutable.
 class MessageCheck {
  public:
-  MessageCheck(const SchemaSource& writer, const ExpectedMessage& expected);
+  MessageCheck(const SchemaSource& writer, const detail::ExpectedMessage& expected);
 
-  /// Returns true if neither the schema nor its references have the expected message. Any record then passes.
-  [[nodiscard]] bool isRenamed() const noexcept { return isRenamed_; }
-  /// Like Frame::takeMessagePath(), but fails with SerializationFailed if the record holds another message.
+  /// Like Frame::takeMessagePath(), but fails with SchemaMismatch if the record holds another message.
   [[nodiscard]] Status takePath(Frame& frame) const;
 
  private:
   std::string name_;
   ProtoOutline outline_;
-  ProtoOutline::Path path_;
-  Bytes encodedPath_;
-  bool isRenamed_ = false;
+  std::vector<ProtoOutline::Path> paths_;  ///< those that pass
+  Bytes encodedPath_;                      ///< the first of them
 };
 
 }  // namespace klamm::serdes

@@ -8,6 +8,7 @@
 #include "base/encoding.h"
 #include "base/never_destroyed.h"
 #include "base/peer_text.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "json/json.h"
 #include "security/oauth/oidc.h"
@@ -105,7 +106,7 @@ Schema inContextOf(std::string_view subject, Schema schema) {
 }
 
 std::string bodyOf(const Schema& schema) {
-  std::string body = R"({"schema":)" + jsonString(schema.text);
+  std::string body = R"({"schema":)" + jsonString(withoutByteOrderMark(schema.text));
   if (schema.type != SchemaType::Avro) body += fmt::format(R"(,"schemaType":"{}")", schemaTypeName(schema.type));
   const char* separator = R"(,"references":[)";
   for (const SchemaReference& reference : schema.references) {
@@ -280,6 +281,8 @@ RegistryCall::Outcome RegistryCall::classifyResponse(const Request& request, con
   if (status < 300 || status >= 500 || status == 408 || status == 429) return outcome(ErrorCode::RegistryUnavailable);
   if (status == 401 || status == 403)
     return outcome(ErrorCode::RegistryAccessFailed, "; check basic.auth.user.info or the bearer.auth.* keys");
+  if (status == 413 && !request.body.empty())
+    return outcome(ErrorCode::SerializationFailed, "; the schema is too large for the registry or its proxy");
   if (status >= 400 && (status == 404 ? code / 100 == 404 : code != 0)) return outcome(ErrorCode::SerializationFailed);
   return outcome(ErrorCode::RegistryAccessFailed, request.path.starts_with("/schemas/guids/")
                                                       ? "; check that schema.registry.url names a registry with GUIDs"

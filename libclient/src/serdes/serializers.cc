@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "base/read_text.h"
 #include "client/config/checked_config.h"
 #include "client/config/config_table.h"
 #include "client/config/serdes_keys.h"
@@ -15,6 +16,7 @@
 namespace klamm::serdes {
 namespace {
 
+using detail::ExpectedMessage;
 using detail::RegistryState;
 
 std::string wrongType(SchemaType found, SchemaType wanted) {
@@ -107,11 +109,9 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
   RegistryDeserializer(const RegistryState& registry, SchemaType type,
                        std::function<PayloadReader(const SchemaSource&)> forWriter, ExpectedMessage expected = {})
       : client_(registry.client),
-        log_(client::logOf(registry.config)),
         type_(type),
         forWriter_(std::move(forWriter)),
         expected_(std::move(expected)),
-        warned_(cacheSize()),
         keys_(cacheSize()),
         values_(cacheSize()) {}
 
@@ -184,29 +184,13 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
       plan->failure = {ErrorCode::RegistryAccessFailed,
                        fmt::format("cannot use {}: {}", name, thrown.error().context())};
     }
-    if (plan->message && plan->message->isRenamed() && isFirstWarning(name)) {
-      log_.warn(
-          "{} in topic '{}' has no message {}; assuming that the type was renamed, and parsing its records as that",
-          name, context.topic, expected_.name);
-    }
     return plan;
   }
 
-  /// Returns true once for each schema. Its plan may be built many times: for each topic, and by several threads.
-  bool isFirstWarning(std::string_view schema) {
-    const MutexLock lock(mutex_);
-    if (warned_.find(schema)) return false;
-    warned_.put(schema, std::make_shared<bool>());
-    return true;
-  }
-
   const std::shared_ptr<RegistryClient> client_;
-  const Log log_;
   const SchemaType type_;
   const std::function<PayloadReader(const SchemaSource&)> forWriter_;
   const ExpectedMessage expected_;
-  Mutex mutex_;
-  LruCache<bool> warned_ KLAMM_GUARDED_BY(mutex_);
   PinningCache<TopicPlans> keys_;
   PinningCache<TopicPlans> values_;
 };
@@ -239,6 +223,7 @@ std::unique_ptr<detail::UntypedDeserializer> makeDeserializer(
 
 SchemaSource ownSource(const SchemaRegistry& registry, const Schema& schema, SchemaType type) {
   if (schema.type != type) throwError({ErrorCode::IllegalArgument, "the schema " + wrongType(schema.type, type)});
+  static_cast<void>(orThrow(checkedText(schema.text, "the schema", ErrorCode::IllegalArgument)));
   return RegistryState::of(registry).invoke(&RegistryCall::resolve, schema, "");
 }
 
@@ -250,16 +235,18 @@ std::unique_ptr<UntypedDeserializer> jsonPayloadFinder(const SchemaRegistry& reg
   return serdes::makeDeserializer(registry, SchemaType::Json, nullptr);
 }
 
-std::unique_ptr<UntypedDeserializer> protobufPayloadFinder(const SchemaRegistry& registry, const std::string& message,
-                                                           FindProtobufMessage findMessage) {
+std::unique_ptr<UntypedDeserializer> protobufPayloadFinder(const SchemaRegistry& registry, ExpectedMessage expected) {
   return std::make_unique<serdes::RegistryDeserializer>(RegistryState::of(registry), SchemaType::Protobuf, nullptr,
-                                                        serdes::ExpectedMessage{message, findMessage});
+                                                        std::move(expected));
 }
 
 std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry, const Config& overrides,
                                                   const std::vector<ProtobufFile>& files, const std::string& message,
-                                                  FindProtobufMessage findMessage) {
-  serdes::WriterFormat format{.recordName = message, .own = {nullptr, findMessage(files.back().descriptor, message)}};
+                                                  OutlineProtobuf outline) {
+  const auto findMessage = [message, outline](const std::string& descriptor) {
+    return serdes::ProtoOutline(outline(descriptor)).find(message, /*countsImplicit=*/false);
+  };
+  serdes::WriterFormat format{.recordName = message, .own = {nullptr, findMessage(files.back().descriptor)}};
   format.request.serialized = true;
   format.request.needsSource = format.own.messagePath.size() > 1;
   for (const ProtobufFile& file : files) {
@@ -275,7 +262,7 @@ std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry
     const auto descriptor = fromBase64(other.text);
     if (!descriptor && settings.usesOwnSchema()) return own;
     if (!descriptor) throwError({ErrorCode::RegistryAccessFailed, "the registry does not support format=serialized"});
-    serdes::PayloadWriter writer{nullptr, findMessage(*descriptor, message)};  // its position may have changed
+    serdes::PayloadWriter writer{nullptr, findMessage(*descriptor)};  // its position may have changed
     if (writer.messagePath.empty()) throwError({ErrorCode::SerializationFailed, "it has no message " + message});
     return writer;
   };

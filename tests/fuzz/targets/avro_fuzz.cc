@@ -76,9 +76,10 @@ void checkData(const AvroSchema& writer, const AvroSchema& reader, BytesView dat
     const AvroValue value = plain.forWriter(writer).read(data);
     mustSucceed = true;
     demand(plain.read(AvroWriter<>(reader).write(value)) == value, "a round trip changes", value.toString());
-  } catch (const SerializationException& thrown) {
-    // Such strings and decimals are read, but not written.
-    if (mentions(thrown.error(), {"UTF-8", "a decimal"})) return;
+  } catch (const KafkaException& thrown) {
+    demandTyped(thrown.error());
+    // Such strings and decimals are read, but not written. The compatibility check ignores logical types.
+    if (mentions(thrown.error(), {"UTF-8", "a decimal", "logical type", "the time is out of range"})) return;
     if (mustSucceed) demandLimit(thrown.error(), "valid data of a compatible schema is refused");
   }
 }

@@ -106,7 +106,7 @@ TEST(AvroCodec, ReadsAndWritesEveryKindOfMemberAndOverwritesOldContent) {
     EXPECT_EQ(value, AvroReader<>(schema).read(data));
   }
   EXPECT_EQ(BAD_DATA(reader.read(binary(schema, "{'next':{'port':65536}}"))),
-            "All.next.port: 65536 is out of range for the C++ type");
+            "All.next.port: the number is out of range for the C++ type");
   for (std::size_t size = 0; size < full.size(); size += size == 20 ? 590 : 1)
     EXPECT_THAT(BAD_DATA(reader.read(BytesView(full).first(size))), HasSubstr("ends too early"));
 }
@@ -168,6 +168,73 @@ TEST(AvroCodec, ReadsAStructFromAnotherVersion) {
 
 const std::string kPrice = "{'type':'bytes','logicalType':'decimal','precision':6,'scale':2}";
 
+TEST(AvroCodec, ReadsOnlyARecordWithItsNameOrAnAlias) {
+  using shop::Paid;
+  const auto named = [](const std::string& name) { return record(name, field("id", "'int'")); };
+  const auto reader = AvroReader<Paid>(schemaOf(named("shop.Paid").insert(1, "'aliases':['Settled'],")));
+  for (const char* name : {"shop.Paid", "old.Paid", "shop.Settled", "old.Settled"})
+    EXPECT_EQ(reader.forWriter(schemaOf(named(name))).read(asBytes("\2")).id, 1) << name;
+  EXPECT_THAT(MISMATCH(reader.forWriter(schemaOf(named("shop.Refunded"))).read(asBytes("\2"))),
+              HasSubstr("record shop.Refunded is named shop.Paid"));
+  EXPECT_EQ(reader.forWriter(schemaOf(kEvent)).read(asBytes("\2\2")).id, 1);
+  EXPECT_THAT(MISMATCH(reader.forWriter(schemaOf(kEvent)).read(asBytes("\4\2"))), HasSubstr("Refunded"));
+  const auto lines = [&](const char* name) { return orderWith(field("lines", arrayOf(named(name)))); };
+  EXPECT_THAT(MISMATCH(AvroReader<>(lines("Paid")).forWriter(lines("Lost")).read(asBytes("\2\2"))),
+              HasSubstr("Order.lines[0]: "));
+}
+
+struct Payment {
+  std::int64_t at;
+  std::optional<std::chrono::sys_time<std::chrono::microseconds>> due;
+  Bytes amount;
+  std::array<std::byte, 4> fee;
+};
+KLAMM_AVRO_FIELDS(Payment, at, due, amount, fee);
+
+AvroSchema paymentWith(const std::string& timeType, int scale) {
+  const std::string time = "{'type':'long','logicalType':'" + timeType + "'}";
+  const std::string decimal = "'logicalType':'decimal','precision':9,'scale':" + std::to_string(scale) + "}";
+  return schemaOf(record("Payment", field("at", time) + field("due", "['null'," + time + "]") +
+                                        field("amount", "{'type':'bytes'," + decimal) +
+                                        field("fee", "{'type':'fixed','name':'Fee','size':4," + decimal)));
+}
+
+TEST(AvroCodec, ConvertsUnitsAndScales) {
+  const auto coarse = paymentWith("timestamp-millis", 2);
+  const auto fine = paymentWith("timestamp-micros", 4);
+  const Bytes data = binary(fine, "{'at':5999,'due':-1,'amount':0.01,'fee':-12.5}");
+  const auto reader = AvroReader<Payment>(coarse).forWriter(fine);
+  const Payment payment = reader.read(data);
+  EXPECT_EQ(payment.at, 5);
+  EXPECT_EQ(payment.due.value().time_since_epoch(), Millis(-1));
+  EXPECT_EQ(fromAvroDecimal(payment.amount), 1);
+  EXPECT_EQ(fromAvroDecimal(payment.fee), -1250);
+  const Bytes rounded = AvroWriter<Payment>(coarse).write(payment);
+  EXPECT_EQ(AvroWriter<>(coarse).write(AvroReader<>(coarse).forWriter(fine).read(data)), rounded);
+  EXPECT_EQ(AvroWriter<Payment>(fine).write(AvroReader<Payment>(fine).forWriter(coarse).read(rounded)),
+            binary(fine, "{'at':5000,'due':-1000,'amount':0.01,'fee':-12.5}"));
+  EXPECT_EQ(BAD_DATA(reader.read(binary(fine, "{'at':0,'due':null,'amount':0.011,'fee':0}"))),
+            "Payment.amount: the number does not fit a decimal with precision 9 and scale 2");
+  const auto local = paymentWith("local-timestamp-millis", 2);
+  EXPECT_THAT(MISMATCH(reader.forWriter(local).read(rounded)), HasSubstr("Payment.at: "));
+  EXPECT_TRUE(coarse.incompatibilities(local).empty()) << "as in Confluent's registry";
+}
+
+TEST(AvroCodec, ErrorsQuoteNoValueAndNoKey) {
+  const auto schema = orderWith(field("cards", "{'type':'map','values':'int'}", "{}") +
+                                field("size", sizes("'SMALL'"), "'SMALL'") + field("price", kPrice, "'a'"));
+  const AvroWriter<> writer(schema);
+  EXPECT_EQ(BAD_DATA(writer.write(AvroValue::record({{"cards", AvroValue::map({{"4242", 424242424242}})}}))),
+            "Order.cards[*]: the number is out of range for an int");
+  EXPECT_EQ(BAD_DATA(writer.write(AvroValue::record({{"size", "4242"}}))),
+            "Order.size: the text is not a symbol of enum Size");
+  for (const char* input : {"{'cards':{'4242':'4242'}}", "{'cards':{'4242':1,'4242':1}}", "{'size':4242}",
+                            "{'price':0.4242}", "{'price':'4242,0'}", "{'price':4242e999}", "{'size':'4242"}) {
+    for (const JsonStyle style : {JsonStyle::Standard, JsonStyle::Readable})
+      EXPECT_THAT(BAD_DATA(binary(schema, input, style)), ::testing::Not(::testing::ContainsRegex("4242|nothing")));
+  }
+}
+
 TEST(AvroDecimal, IsNeitherTextNorEmpty) {
   for (const auto& schema : {schemaOf(kPrice), schemaOf("['null'," + kPrice + "]")}) {
     EXPECT_THAT(BAD_ARGUMENT(AvroWriter<std::string>(schema)), HasSubstr("does not match std::string"));
@@ -203,8 +270,8 @@ TEST(AvroCodec, RefusesBadValuesAndKeepsTheOutput) {
   const AvroWriter<Order> writer(orderWith(kNote + kSize + field("cents", "'int'")));
   Bytes out(5);
   EXPECT_EQ(BAD_DATA(writer.write({1LL << 31, Size::SMALL, std::string(600, 'x')}, out)),
-            "Order.cents: 2147483648 is out of range for an int");
-  EXPECT_THAT(BAD_DATA(writer.write({}, out)), HasSubstr("no enumerator with the value 0"));
+            "Order.cents: the number is out of range for an int");
+  EXPECT_THAT(BAD_DATA(writer.write({}, out)), HasSubstr("no enumerator with this value"));
   for (std::size_t size = 1; size < 20; ++size)
     for (std::size_t at = 0; at < size; ++at)
       EXPECT_EQ(BAD_DATA(writer.write({1, Size::SMALL, std::string(size, 'x').replace(at, 1, "\xFF")}, out)),
@@ -218,7 +285,7 @@ TEST(AvroCodec, RoundsNumbersToTheirType) {
   EXPECT_EQ(AvroWriter<std::vector<double>>(floats).write({1e-50}), binary(floats, "[0]"));
   EXPECT_EQ(AvroWriter<std::vector<int>>(floats).write({20'000'001}), binary(floats, "[2e7]"));
   EXPECT_EQ(BAD_DATA(AvroWriter<std::vector<double>>(floats).write({1e60})),
-            "value[0]: 1e+60 is out of range for a float");
+            "value[0]: the number is out of range for a float");
   const AvroWriter<double> real(schemaOf("'double'"));
   EXPECT_EQ(AvroWriter<std::int64_t>(schemaOf("'double'")).write(INT64_MAX), real.write(0x1p63));
 }
@@ -236,7 +303,7 @@ TEST(AvroCodec, TruncatesAFinerTimeTowardsThePast) {
   EXPECT_EQ(reader.read(data).at.time_since_epoch(), Millis(-1));
   EXPECT_EQ(reader.read(data).time, Millis(1));
   EXPECT_EQ(BAD_DATA(reader.read(binary(schema, "{'at':10000000000000,'time':null}"))),
-            "Tick.at: 10000000000000 is out of range for the C++ type");
+            "Tick.at: the number is out of range for the C++ type");
   EXPECT_THAT(BAD_ARGUMENT(AvroWriter<std::chrono::local_time<nanoseconds>>(
                   schemaOf("{'type':'long','logicalType':'timestamp-millis'}"))),
               HasSubstr("does not match"));
@@ -247,8 +314,8 @@ TEST(AvroCodec, RefusesDamagedData) {
                                   {"'int'", "\x80\x80\x80\x80\x10", "range for an int"},
                                   {"'long'", std::string(11, '\x80'), "64 bits"},
                                   {"'string'", "\1", "ends too early"},
-                                  {"['null']", "\2", "index 1"},
-                                  {sizes("'A'"), "\1", "index -1"}};
+                                  {"['null']", "\2", "index is out of range"},
+                                  {sizes("'A'"), "\1", "index is out of range"}};
   for (const auto& each : cases) {
     EXPECT_THAT(BAD_DATA(AvroReader<>(schemaOf(each[0])).read(asBytes(each[1]))), HasSubstr(each[2]));
     EXPECT_THAT(shown(schemaOf(each[0]), asBytes(each[1])), HasSubstr(each[2]));
@@ -281,7 +348,8 @@ TEST(AvroValue, CopiesAreIndependentAndMisuseThrows) {
   EXPECT_TRUE(original.keys().size() == 1 && original["m"].keys().size() == 1);
   copy = std::move(copy["m"]);
   EXPECT_EQ(copy.toString(), json("{'a':[1,'x',0.5],'b':null}"));
-  EXPECT_EQ(BAD_ARGUMENT(copy["c"]), json("the Avro map does not contain 'c'"));
+  EXPECT_EQ(BAD_ARGUMENT(copy["c"]), "the Avro map does not contain the key");
+  EXPECT_EQ(BAD_ARGUMENT(original["c"]), json("the Avro record does not contain 'c'"));
   EXPECT_EQ(BAD_ARGUMENT(copy["a"][3]), "the Avro array has no item 3; its size is 3");
   EXPECT_EQ(BAD_ARGUMENT(copy["a"][0].asString()), "the Avro value has the type int, not string");
 }

@@ -18,7 +18,7 @@ TEST(AvroSchema, RefusesInvalidSchemasWithTheirPlace) {
       {record("a-b.R", ""), "'a-b' is not a valid name"},
       {record("int", ""), "name of a primitive"},
       {record("R", field("a", arrayOf("'int'"), "[1,2147483648]")),
-       "bad default for R.a[1]: 2147483648 is out of range"},
+       "bad default for R.a[1]: the number is out of range"},
       {record("R", field("a", "['null','int']", "{'int':1}")), "R.a: expected [null, int], but got an object"},
       {"['int',{'type':'int','logicalType':'date'}]", "the branch 'int' appears twice"},
       {"['int',['null']]", "another union"},
@@ -126,12 +126,13 @@ TEST(AvroJson, KeepsTheFloatThatRoundingThroughADoubleChanges) {
 TEST(AvroJson, RefusesMismatchesWithTheirPathAndKeepsTheOutput) {
   const auto schema = schemaOf(record(
       "R", field("a", arrayOf("['null'," + record("S", field("n", "'int'") + field("b", "'bytes'", "''")) + "]"))));
-  const std::string cases[][2] = {{"{'a':[null,{'n':1.5}]}", "R.a[1].n: expected int, but got 1.5"},
-                                  {"{'a':[{'S':{}}]}", "R.a[0].n: the field is missing"},
-                                  {"{'a':[{'n':1,'m':1}]}", "R.a[0]: record S has no field 'm'"},
-                                  {"{'a':[{'n':1,'b':'\\u0100'}]}", "R.a[0].b: each character"},
-                                  {"{'a':[]} x", "invalid JSON"},
-                                  {std::string("{'a':[]}\0x", 10), "zero byte"}};
+  const std::string cases[][2] = {
+      {"{'a':[null,{'n':1.5}]}", "R.a[1].n: expected int, but got a number that is not a 64-bit integer"},
+      {"{'a':[{'S':{}}]}", "R.a[0].n: the field is missing"},
+      {"{'a':[{'n':1,'m':1}]}", "R.a[0]: record S has no field 'm'"},
+      {"{'a':[{'n':1,'b':'\\u0100'}]}", "R.a[0].b: each character"},
+      {"{'a':[]} x", "invalid JSON"},
+      {std::string("{'a':[]}\0x", 10), "zero byte"}};
   for (const auto& each : cases) {
     Bytes out(5);
     const Status status = fromJson(schema, json(each[0]), JsonStyle::Standard, out);

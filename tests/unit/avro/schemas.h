@@ -58,4 +58,5 @@ std::string thrownBy(const Call& call) {
 }  // namespace klamm::avro::testing
 
 #define BAD_ARGUMENT(...) thrownBy<klamm::IllegalArgumentException>([&] { (void)(__VA_ARGS__); })
+#define MISMATCH(...) thrownBy<klamm::SchemaMismatchException>([&] { (void)(__VA_ARGS__); })
 #define BAD_DATA(...) thrownBy<klamm::SerializationException>([&] { (void)(__VA_ARGS__); })

@@ -116,13 +116,15 @@ TEST_F(Deserialization, RunningOutOfMemoryDoesNotMakeARecordBad) {
   EXPECT_THAT(pollAll(), ElementsAre("0@0", "0@1", "0@2", "0@3", "1@0", "1@1"));
 }
 
-TEST_F(Deserialization, ARegistryFailureDoesNotMakeARecordBad) {
+TEST_F(Deserialization, ARegistryFailureOrAMismatchDoesNotMakeARecordBad) {
   ErrorCode failure = ErrorCode::RegistryUnavailable;
   picky->onValue = [&](int value) {
     if (value == 2) throwIfError(failure);
   };
   EXPECT_THAT(poll(), ElementsAre("0@0", "0@1"));
   EXPECT_THROW(poll(), RetriableException);
+  failure = ErrorCode::SchemaMismatch;
+  EXPECT_THROW(poll(), AtRecord<SchemaMismatchException>);
   failure = ErrorCode::RegistryAccessFailed;
   try {
     poll();

@@ -195,6 +195,15 @@ TEST_F(ShareConsumerTest, KeepsARecordDuringARegistryOutageAndLetsTheApplication
   EXPECT_EQ(respondToAcknowledge(), "epoch 1, reject 1-1");
 }
 
+TEST_F(ShareConsumerTest, ReleasesARecordOfAnotherType) {
+  startWithBadRecord(explicitMode(), [] { throwError(ErrorCode::SchemaMismatch); });
+  assign({0});
+  respondToFetch(makeBatch({.count = 3}), {{1, 2, 1}});
+  EXPECT_EQ(poll(), "SCHEMA_MISMATCH");
+  EXPECT_EQ(poll(), "2");
+  EXPECT_EQ(respondToAcknowledge(), "epoch 1, release 1-1");
+}
+
 TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOne) {
   start();
   assign({0});

@@ -107,12 +107,27 @@ TEST_F(AvroSerdes, TheOwnSchemaChoosesTheBranchAndChecksTheValue) {
   EXPECT_EQ(write(orders(latest), {"a"}), framed(1, "\4\2\2a"));
 }
 
-TEST_F(AvroSerdes, NeverConvertsToAnotherUnitOrScale) {
+TEST_F(AvroSerdes, ConvertsUnitsAndScalesButNoMeaning) {
   serve(R"([{"type":"long","logicalType":"time-micros"},{"type":"bytes","logicalType":"decimal","precision":6}])",
         kGuid);
-  for (const char* own : {R"("string")", R"({"type":"int","logicalType":"time-millis"})",
-                          R"({"type":"bytes","logicalType":"decimal","precision":6,"scale":2})"})
-    EXPECT_FAILS(avroSerializer(registry, own, {{"use.schema.id", 1}})->prepare("t"), "logical type|scale changes");
+  const auto serializer = [&](const char* own) { return avroSerializer(registry, own, {{"use.schema.id", 1}}); };
+  EXPECT_EQ(write(serializer(R"({"type":"int","logicalType":"time-millis"})"), 1), framed(1, "\0\xd0\x0f"s));
+  const auto decimals = serializer(R"({"type":"bytes","logicalType":"decimal","precision":6,"scale":2})");
+  EXPECT_EQ(write(decimals, toAvroDecimal(300)), framed(1, "\2\2\3"));
+  EXPECT_FAILS(write(decimals, toAvroDecimal(301)), "does not fit.*SERIALIZATION_FAILED");
+  for (const char* own : {R"("string")", R"({"type":"int","logicalType":"date"})"})
+    EXPECT_FAILS(serializer(own)->prepare("t"), "logical type.*SERIALIZATION_FAILED");
+}
+
+TEST_F(AvroSerdes, TakesASchemaAsWindowsSavesItButOnlyInUtf8) {
+  const std::string text = "// Größe\r\n" + orderSchema() + "\r\n\r\n";
+  const std::string data = write(avroSerializer<Order>(registry, "\xEF\xBB\xBF" + text), {"tea"});
+  EXPECT_THAT(requests[0].body, testing::StartsWith(R"({"schema":"// )"));
+  EXPECT_EQ(read(avroDeserializer<Order>(registry, "\xEF\xBB\xBF" + text), data).item, "tea");
+  for (const std::string& other : {"// \xF6\n" + orderSchema(), "\xFF\xFE{\0}\0"s}) {
+    EXPECT_FAILS(avroSerializer<Order>(registry, other), "line 1 is not UTF-8.*ILLEGAL_ARGUMENT");
+    EXPECT_FAILS(AvroSchema::parse(other), "line 1 is not UTF-8.*ILLEGAL_ARGUMENT");
+  }
 }
 
 TEST_F(AvroSerdes, IsStrictOnlyAboutASchemaThatItRegisters) {
@@ -152,6 +167,7 @@ TEST_F(AvroSerdes, ServesMoreTopicsThanItCaches) {
 ///     read, write          the data to read, in hex, or the value to write
 ///     result               the value that was read, or the data that was written
 ///     error, unusable      a pattern for a serialization error, or for an error that does not blame the record
+///     mismatch             a pattern for a schema mismatch
 ///     invalid              a pattern for the error of Python's constructor
 ///     cpp, python          each language's outcome, where they differ on purpose
 struct AvroTable : SerdesTest {
@@ -215,6 +231,8 @@ TEST_F(AvroTable, EachRowHasItsOutcome) {
       EXPECT_NO_THROW(EXPECT_EQ(sorted(run(row)), sorted(cellJson(expected, "result"))));
     else if (expected.find("error"))
       EXPECT_FAILS(run(row), cellText(expected, "error") + ".*SERIALIZATION_FAILED");
+    else if (expected.find("mismatch"))
+      EXPECT_FAILS(run(row), cellText(expected, "mismatch") + ".*SCHEMA_MISMATCH");
     else
       EXPECT_FAILS(run(row), cellText(expected, "unusable") + ".*REGISTRY_ACCESS_FAILED");
   }

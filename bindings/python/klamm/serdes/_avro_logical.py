@@ -56,7 +56,7 @@ def logical_class(node: Node) -> type | None:
     return kind
 
 
-def _is_logical(node: Node) -> bool:
+def is_logical(node: Node) -> bool:
     return bool(logical_class(node)) or _key(node) in _NANOSECOND_TYPES
 
 
@@ -98,6 +98,19 @@ def from_logical(value: Any, node: Node) -> Any:
     return LOGICAL_WRITERS[_key(node)](value, node)
 
 
+def check_unit(number: Any, value: Any, node: Node) -> None:
+    """Refuses the number that a custom serializer has made of a date or a time, unless it has the node's unit."""
+    name = node["logicalType"]
+    if isinstance(value, DATETIME) and "timestamp" in name:
+        seconds = number * _NANOSECONDS[name.rpartition("-")[2]] / 1e9
+        is_local = value.tzinfo is None or name.startswith("local")  # the serializer chooses the time zone
+        is_same = abs(seconds - value.timestamp()) <= (24 * 3600 if is_local else 1)
+    else:
+        is_same = not isinstance(value, logical_class(node) or ()) or number == from_logical(value, node)
+    if not is_same:
+        raise Mismatch(f"the field's serializer returns a number that is not its {name}: use when_used='json'")
+
+
 def _read_duration(value: bytes, *_: object) -> datetime.timedelta:
     months, days, milliseconds = _DURATION.unpack(value)
     if months:
@@ -112,7 +125,7 @@ def to_logical(node: Node, fallback: Convert | None = None) -> Convert:
 
     def fall_back(value: Any) -> Any:
         if fallback is None:
-            raise Mismatch(f"{_CLASSES[_key(node)].__name__} cannot hold the {name} {value!r}") from None
+            raise Mismatch(f"{_CLASSES[_key(node)].__name__} cannot hold this {name}") from None
         return fallback(value)
 
     def read_decimal(value: bytes) -> Any:
@@ -135,7 +148,7 @@ def to_logical(node: Node, fallback: Convert | None = None) -> Convert:
 
 def rescaling(written: Node, wanted: Node) -> Convert | None:
     """Returns a function that gives an underlying value the wanted unit or scale, or None if it has that already."""
-    if not _is_logical(written) or not _is_logical(wanted):
+    if not is_logical(written) or not is_logical(wanted):
         return None
     old, new = written["logicalType"], wanted["logicalType"]
     if old == new == "decimal" and written.get("scale", 0) != wanted.get("scale", 0):
@@ -151,7 +164,7 @@ def rescaling(written: Node, wanted: Node) -> Convert | None:
             return value
         converted = value * _NANOSECONDS[old_unit] // _NANOSECONDS[new_unit]
         if converted not in RANGES[wanted["type"]]:
-            raise Mismatch(f"the {old} {value} is out of range for {new}")
+            raise Mismatch(f"the {old} is out of range for {new}")
         return converted
 
     return None if old == new else convert

@@ -119,7 +119,7 @@ def _choice(what: str, steps: list[Step]) -> Step:
     def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
         index, at = read_long(data, at)
         if not 0 <= index < len(steps):
-            raise ValueError(f"the data has the invalid {what} index {index}")
+            raise ValueError(f"the data has an invalid {what} index")
         return steps[index](data, at, depth, left)
 
     return step
@@ -200,11 +200,8 @@ def _conversion(inner: Step, written: Node, wanted: Node, declared: Declared) ->
 
 
 def _conversion_for_encoder(inner: Step, written: Node, wanted: Node) -> Step:
-    are_decimals = [logical_class(node) is decimal.Decimal for node in (written, wanted)]
-    if all(are_decimals):  # the encoder checks the precision
+    if logical_class(written) is logical_class(wanted) is decimal.Decimal:  # the encoder checks the precision
         return _converted(inner, to_logical(written))
-    if any(are_decimals) and written["type"] != wanted["type"]:
-        return _failing("cannot convert between a string and a decimal")
     return _converted(inner, _to_underlying(written, wanted))
 
 
@@ -301,7 +298,10 @@ class Decoder:
             # Searching a large union takes quadratic time.
             target = branch if self._reader is self._writer else _closest(branch, union)
             if target is None:
-                return self._unreadable(f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}")
+                reason = f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}"
+                if branch["type"] in NAMED:  # the record is good, but of another type
+                    return _failing(f"{reason}: change your schema, or add an alias", SchemaMismatchError)
+                return self._unreadable(reason)
             step = self._value(branch, target, classes.get(label_of(target), []), declared)
             if self._for_encoder and is_union:
                 return _converted(step, functools.partial(Labeled, label_of(target)))
@@ -342,6 +342,8 @@ class Decoder:
             return _blocks(item, _scalar({"type": "string"} if wanted else _DROPPED_TEXT))
         if wanted is None:
             return _scalar(_DROPPED_TEXT if kind == "string" else written)
+        if kind != wanted["type"] and decimal.Decimal in map(logical_class, (written, wanted)):
+            return _failing("cannot convert between a string and a decimal", SchemaMismatchError)
         step = _read_rest if kind == "bytes" and written is self._writer.root else _scalar(written)
         if self._for_encoder:
             return _conversion_for_encoder(step, written, wanted)

@@ -24,6 +24,7 @@ Part: TypeAlias = Node | str
 
 _PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
 _ITEM_KEYS = {"array": "items", "map": "values"}
+_STRING_OR_COMMENT = re.compile(r'("(?:\\.|[^"\\])*"?)|//[^\r\n]*|/\*.*?\*/', re.DOTALL)
 _SYMBOL = re.compile(r"(?!\d)[\w\x80-\U0010ffff]+")  # Java allows letters beyond ASCII
 # The logical types that change what the stored value means.
 _MEANINGFUL = re.compile(
@@ -44,6 +45,11 @@ RECORDS = ("record", "error")
 NAMED = (*RECORDS, "enum", "fixed")
 PACKED = {"boolean": Struct("?"), "float": Struct("<f"), "double": Struct("<d")}
 RANGES = {"int": range(-(1 << 31), 1 << 31), "long": range(-(1 << 63), 1 << 63)}
+
+
+def parse_json(text: str) -> Any:
+    """Allows comments, as Java does. They become spaces, so that errors keep their lines and columns."""
+    return json.loads(_STRING_OR_COMMENT.sub(lambda found: found[1] or re.sub(".", " ", found[0]), text))
 
 
 def with_length(data: bytes) -> bytes:
@@ -130,7 +136,7 @@ class _Parser:
 
     def parse(self, text: str, origin: str) -> Part:
         self._origin = origin
-        root = self._type(json.loads(text), "")
+        root = self._type(parse_json(text), "")
         if self._undefined:
             raise ValueError(f"unknown type {min(self._undefined)!r}; define it, or reference its schema")
         return root

@@ -17,11 +17,12 @@ import uuid
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn
 
-from ._avro_logical import from_logical, logical_class
+from ._avro_logical import check_unit, from_logical, is_logical, logical_class
 from ._avro_schema import PACKED, RANGES, REALS, RECORDS, AvroSchema, Node, block, label_of, with_length
 from ._base import Write, needs_extra, write_long
-from ._class_names import Dumped, dump
+from ._class_names import Dumped, TimeNumber, dump
 from ._models import (
+    TEXT_CLASSES,
     UNDECLARED,
     Context,
     Convert,
@@ -38,6 +39,8 @@ from ._models import (
     is_root_model,
     items_of,
     model_for,
+    parsed,
+    real_class,
 )
 from ._unions import Pairs
 
@@ -82,7 +85,7 @@ def _write_float(value: float) -> bytes:
     try:
         return PACKED["float"].pack(value)
     except OverflowError:
-        raise Mismatch(f"{value} is out of range for a float") from None
+        raise Mismatch("the number is out of range for a float") from None
 
 
 _ENCODERS: dict[str, Write] = {"null": lambda _: b"", "string": _write_text, "bytes": with_length, "fixed": bytes}
@@ -92,6 +95,8 @@ _ENCODERS["float"] = _write_float
 
 def _unwrapped(value: Any, node: Node, logical: type | None) -> Any:
     """Returns the plain value that an object stands for in this type, or else the object."""
+    if isinstance(value, TimeNumber) and is_logical(node):
+        check_unit(value, value.time, node)
     if logical and isinstance(value, logical):
         value = from_logical(value, node)
     if isinstance(value, enum.Enum):
@@ -139,9 +144,9 @@ def _scalar(node: Node, encode: Write, declared: Declared | None) -> Write:
                 value = usual(value)
 
         if (allowed is not None and value not in allowed) or (size is not None and len(value) != size):
-            raise Mismatch(f"{value!r} is not a valid {name}")
+            raise Mismatch(f"the value is not a valid {name}")
         if logical is uuid.UUID:
-            uuid.UUID(value)
+            parsed(uuid.UUID, value, "UUID")
         return encode(value)
 
     if usual is int:
@@ -215,6 +220,22 @@ def _per_class(make: Callable[[Any], Write]) -> Write:
     """Compiles a function for each class when it first appears. A dump counts as the class that it came from."""
     find = functools.lru_cache(_MAX_CLASSES)(make)
     return lambda value: find(value.kind if type(value) is Dumped else value.__class__)(value)
+
+
+def _refusing_lost_classes(write: Write, nodes: list[Node], declared: Declared) -> Write:
+    """A UUID or a time that is written as plain text would come back as a str, if its annotation also allows that."""
+    kept = list(map(logical_class, nodes))
+    lost = tuple(kind for kind in TEXT_CLASSES if kind in declared.types and kind not in kept)
+    if not lost or str not in declared.types or "string" not in map(label_of, nodes):
+        return write
+
+    def checked(value: Any) -> bytes:
+        if real_class(type(value)) in lost:
+            advice = "add its logical type to the schema, or pass a str"
+            raise Mismatch(f"a {type(value).__name__} in {declared} would come back as a str: {advice}")
+        return write(value)
+
+    return checked
 
 
 def _rank(node: Node) -> int:
@@ -376,6 +397,7 @@ class _Compiler:
         rivals = declared.models if node["type"] in RECORDS else declared.enums if node["type"] == "enum" else ()
         is_choice = node["type"] == "union" or len(rivals) > 1
         write = self._union(node, declared) if is_choice else self._type(node, declared, is_alone=True)
+        write = _refusing_lost_classes(write, self._schema.branches(node), declared)
         if not any(map(is_root_model, declared.members)):
             return write
         return lambda value: write(dump(value, declared) if is_root_model(value.__class__) else value)

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, ClassVar, NoReturn, TypeAlias, TypeVar
 
 from .._arguments import function, instance, takes_arguments
+from .._error_text import describe, safe_cause
 from .._serialization import Deserializer, SerializationContext, Serializer
 from .._types import Config
 from ..errors import (
@@ -56,7 +57,7 @@ def parsing_schema() -> Iterator[None]:
     try:
         yield
     except Exception as error:
-        raise IllegalArgumentError(f"the schema is invalid: {type(error).__name__}: {_describe(error)}") from error
+        raise IllegalArgumentError(f"the schema is invalid: {type(error).__name__}: {describe(error)}") from error
 
 
 def write_long(number: int) -> bytes:
@@ -83,10 +84,6 @@ def read_long(data: bytes, at: int) -> tuple[int, int]:
         if data[at] > 127 or number >> 64:
             raise ValueError("a number has more than 64 bits")
     return (number >> 1) ^ -(number & 1), at + 1
-
-
-def _describe(error: Exception) -> str:
-    return str(error)[:1000] or type(error).__name__
 
 
 def _hook(name: str, hook: T) -> T:
@@ -146,7 +143,9 @@ class SchemaSerializer(Serializer[Any]):
         except MemoryError:
             raise
         except Exception as error:
-            raise SerializationError(f"cannot encode the {_ROLES[context.is_key]}: {_describe(error)}") from error
+            raise SerializationError(f"cannot encode the {_ROLES[context.is_key]}: {describe(error)}") from safe_cause(
+                error
+            )
         if context.headers:  # a forwarded record's header would name the wrong schema
             context.headers[:] = [pair for pair in context.headers if pair[0] != _HEADERS[context.is_key]]
         if header:
@@ -174,7 +173,7 @@ class SchemaSerializer(Serializer[Any]):
         except (RegistryUnavailableError, RegistryAccessError, SerializationError):
             raise
         except Exception as error:
-            raise SerializationError(f"cannot write with schema id {chosen.id}: {_describe(error)}") from None
+            raise SerializationError(f"cannot write with schema id {chosen.id}: {describe(error)}") from None
         if not uses_header:
             return chosen.id.to_bytes(5) + indexes, b"", write
         if not chosen.guid:  # not every response includes it
@@ -270,7 +269,7 @@ class SchemaDeserializer(Deserializer[T]):
         except (MemoryError, SchemaMismatchError):
             raise
         except Exception as error:
-            raise SerializationError(_describe(error)) from error
+            raise SerializationError(describe(error)) from safe_cause(error)
         return self._from_dict(value, context) if self._from_dict else value
 
     @abc.abstractmethod
@@ -297,4 +296,4 @@ class SchemaDeserializer(Deserializer[T]):
         except (RegistryUnavailableError, SchemaMismatchError):
             raise
         except Exception as error:
-            raise RegistryAccessError(f"cannot use schema id {number}: {_describe(error)}") from None
+            raise RegistryAccessError(f"cannot use schema id {number}: {describe(error)}") from None

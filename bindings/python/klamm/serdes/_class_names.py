@@ -5,17 +5,19 @@ the dump is plain data: extras, computed fields, and whatever a custom serialize
 """
 
 import collections
+import datetime
 import functools
 import itertools
 from collections import abc
 from types import NoneType
 from typing import Any
 
-from ._models import Declared, dumper_for, is_root_model, model_for
+from ._models import DATE, Declared, dumper_for, is_root_model, model_for
 
 _LISTS = (list, tuple, collections.deque)
 _CONTAINERS = (dict, *_LISTS)
 _SCALARS = frozenset((NoneType, bool, int, float, str))
+_TIMES = (DATE, datetime.time)
 
 
 class Dumped(dict[str, Any]):
@@ -28,11 +30,23 @@ class Dumped(dict[str, Any]):
     """The keys that pydantic has left out, because the annotation names only a base class."""
 
 
+class TimeNumber:
+    """The number that a custom serializer has made of a date or a time. It may have another unit than its field."""
+
+    time: Any
+
+
+_TIME_NUMBERS: dict[type, type] = {kind: type(kind.__name__, (kind, TimeNumber), {}) for kind in (int, float)}
+
+
 def dump(value: Any, declared: Declared) -> Any:
     return _named(value, dumper_for(value.__class__, "python")(value), declared)
 
 
 def _named(value: Any, dumped: Any, declared: Declared) -> Any:
+    if type(dumped) in _TIME_NUMBERS and isinstance(value, _TIMES):
+        dumped = _TIME_NUMBERS[type(dumped)](dumped)
+        dumped.time = value
     if not isinstance(dumped, _CONTAINERS):
         return dumped
     if declared.context.has_serializer:
@@ -44,7 +58,8 @@ def _named(value: Any, dumped: Any, declared: Declared) -> Any:
         if not isinstance(value, abc.Mapping) or len(value) != len(dumped):
             return _unnamed(dumped)
         return {key: _named(own, dumped[key], declared.values) for key, own in zip(dumped, value.values())}
-    if _SCALARS.issuperset(map(type, dumped)) or not isinstance(value, _LISTS) or len(value) != len(dumped):
+    is_plain = _SCALARS.issuperset(map(type, dumped)) and not declared.items.context.has_serializer
+    if is_plain or not isinstance(value, _LISTS) or len(value) != len(dumped):
         return _unnamed(dumped)
     items = list(map(_named, value, dumped, itertools.repeat(declared.items)))
     return tuple(items) if type(dumped) is tuple else items  # it may be a branch's name with its value
@@ -58,6 +73,7 @@ def _namer_for(kind: Any, declared: Declared) -> abc.Callable[[Any, Any], Any] |
     if is_root_model(kind):
         return lambda value, dumped: _named(value.root, dumped, model.fields[0].declared)
     fields = {field.written_key: field for field in model.fields if field.written_key}
+    customized = {key for key, field in fields.items() if field.declared.context.has_serializer}
     is_subclass = bool(declared.models) and model not in declared.models
 
     def name(value: Any, dumped: Any) -> Any:
@@ -66,7 +82,7 @@ def _namer_for(kind: Any, declared: Declared) -> abc.Callable[[Any, Any], Any] |
         result = Dumped(dumped)
         result.kind, result.dropped = kind, fields.keys() - dumped.keys() if is_subclass else ()
         for key, item in dumped.items():
-            if type(item) in _SCALARS:
+            if type(item) in _SCALARS and key not in customized:
                 continue
             if field := fields.get(key):
                 own = value.get(field.name) if kind is dict else getattr(value, field.name)

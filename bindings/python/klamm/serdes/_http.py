@@ -171,7 +171,7 @@ class Connection:
                     url + path, headers, body, now + (deadline - now) / (count - tried)
                 )
                 if status // 100 != 2:
-                    raise self._refusal(url, status, content)
+                    raise self._refusal(url, status, content, has_schema=body is not None)
                 with contextlib.suppress(*_MALFORMED):
                     return parse(content)
                 raise RegistryUnavailableError(f"the response from {url} is malformed")
@@ -215,13 +215,15 @@ class Connection:
             return ""
         return ": " + "".join(letter if letter.isprintable() else " " for letter in text[:2000])
 
-    def _refusal(self, url: str, status: int, content: Any) -> KafkaError:
+    def _refusal(self, url: str, status: int, content: Any, has_schema: bool) -> KafkaError:
         text = f"{url} responded with status {status}{self._detail(content, 'message')}"
         code = content.get("error_code") if isinstance(content, dict) else None
         if status < 300 or status >= 500 or status in (408, 429):
             return RegistryUnavailableError(text)
         if status in (401, 403):
             return RegistryAccessError(f"{text}; check basic.auth.user.info or the bearer.auth.* keys")
+        if status == 413 and has_schema:  # a proxy sends no error code
+            text, code = f"{text}; the schema is too large for the registry or its proxy", code or status
         if status < 400 or type(code) is not int or code == 0 or (status == 404 and code // 100 != 404):
             return RegistryAccessError(f"{text}; check schema.registry.url")
         error = SchemaRegistryError(text)

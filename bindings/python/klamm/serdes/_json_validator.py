@@ -8,6 +8,7 @@ from collections.abc import Container, Iterator
 from typing import Any, NoReturn
 from urllib.parse import quote, urljoin
 
+from .._error_text import path_text
 from ._base import needs_extra
 
 with needs_extra("json"):
@@ -136,6 +137,7 @@ class Validator:
             registry=registry,
             base_uri=_ROOT,
             offline=True,
+            mask="the value",
             validate_formats=False,
             pattern_options=jsonschema_rs.FancyRegexOptions(size_limit=_MAX_PATTERN_BYTES),
             keywords={"contentEncoding": _IgnoredKeyword, "contentMediaType": _IgnoredKeyword},
@@ -148,6 +150,6 @@ class Validator:
         try:
             self._validator.validate(text)
         except jsonschema_rs.ValidationError as error:
-            path = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in error.instance_path)
-            raise ValueError(f"it does not match its JSON schema at ${path}: {error.message}") from None
+            place = path_text(error.instance_path)
+            raise ValueError(f"it does not match its JSON schema at {place}: {error.message}") from None
         raise ValueError("it does not match its JSON schema")

@@ -13,6 +13,7 @@ from types import NoneType
 from typing import Any
 
 from ..errors import SchemaMismatchError
+from ._long_numbers import LongNumber, has_decimal, with_exact_decimals
 from ._models import (
     DATE,
     DATETIME,
@@ -30,19 +31,10 @@ from ._models import (
     is_typed_dict,
     model_of,
     name_of,
+    parsed,
     real_class,
 )
 from ._unions import has_tags, tags_of
-
-
-class LongNumber(float):
-    """A JSON number that keeps its text, because a float may lose some of its digits."""
-
-    def __init__(self, text: str) -> None:
-        self._text = text
-
-    def __str__(self) -> str:
-        return self._text
 
 
 def _load_number(kind: type, value: Any, is_json: bool) -> Any:
@@ -66,10 +58,10 @@ def _load_scalar(kind: Any, is_json: bool, value: Any) -> Any:
     if kind in NUMBERS:
         return _load_number(kind, value, is_json)
     if kind in (str, uuid.UUID):
-        return uuid.UUID(bytes=value) if found is bytes else kind(value)
+        return uuid.UUID(bytes=value) if found is bytes else parsed(kind, value, kind.__name__)
     if len(value) > 8 and value.isdigit():  # fromisoformat() would take a digit for the separator
-        raise Mismatch(f"{value!r} is not in the form of ISO 8601")
-    return kind.fromisoformat(value)
+        raise Mismatch("the value is not in the form of ISO 8601")
+    return parsed(kind.fromisoformat, value, f"{kind.__name__} in the form of ISO 8601")
 
 
 def _checked(value: Any, kind: type) -> Any:
@@ -87,7 +79,7 @@ def _load_literal(choices: tuple[Any, ...], value: Any) -> Any:
 
 
 def _load_enum(kind: Any, value: Any) -> Any:
-    member = kind(_checked(value, kind) if isinstance(value, enum.Enum) else value)
+    member = parsed(kind, _checked(value, kind) if isinstance(value, enum.Enum) else value, kind.__name__)
     if isinstance(value, bool) and not isinstance(member.value, bool):
         raise expected(kind.__name__, value)
     return member
@@ -132,9 +124,13 @@ class Loader:
         if not model.context.owner:
             return self._models.get(model) or self._dataclass(model)
         validate = model.validator(self._is_json)
-        if self._is_json:  # pydantic's rules for JSON differ from those for Python's values
+        if not self._is_json:
+            return validate
+        # pydantic's rules for JSON differ from those for Python's values.
+        if not has_decimal(declared := Declared(model.hint, model.context)):
             return lambda value: validate(json.dumps(value))
-        return validate
+        self.needs_digits = True
+        return lambda value: validate(json.dumps(with_exact_decimals(value, [declared])))
 
     def _type(self, hint: Any, declared: Declared) -> Convert:
         kind, arguments = class_of(hint), typing.get_args(hint)
@@ -167,7 +163,8 @@ class Loader:
         load_key, load_value = self.compile(keys), self.compile(values)
         kind = keys.members[0]
         is_number = len(keys.members) == 1 and isinstance(kind, type) and issubclass(kind, (int, float))
-        parse = (float if kind is float else int) if is_number else str  # the keys of JSON and Avro are strings
+        to_number = functools.partial(parsed, float if kind is float else int, what="number for a key")
+        parse: Convert = to_number if is_number else str  # the keys of JSON and Avro are strings
         return lambda value: {load_key(parse(key)): load_value(item) for key, item in _checked(value, dict).items()}
 
     def _dataclass(self, model: Model) -> Convert:

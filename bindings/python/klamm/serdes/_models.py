@@ -14,6 +14,7 @@ from collections import abc
 from types import NoneType, UnionType
 from typing import Any, TypeAlias
 
+from .._error_text import describe
 from ..errors import SchemaMismatchError
 
 Convert: TypeAlias = abc.Callable[[Any], Any]
@@ -26,6 +27,7 @@ def real_class(kind: Any) -> Any:
 
 DATETIME, DATE = real_class(datetime.datetime), real_class(datetime.date)
 NUMBERS = (int, float, decimal.Decimal)
+TEXT_CLASSES = (DATETIME, DATE, datetime.time, uuid.UUID, decimal.Decimal)
 LISTS = (list, tuple, set, frozenset, abc.Sequence)
 SOURCES: dict[Any, tuple[type, ...]] = {
     **{kind: (kind,) for kind in (NoneType, bool, bytes, datetime.timedelta)},
@@ -57,8 +59,16 @@ def expected(what: str, value: object) -> Mismatch:
     return WrongClass(f"expected {what}, but got {type(value).__name__}")
 
 
+def parsed(parse: Convert, value: object, what: str) -> Any:
+    """Calls a function of the standard library, whose error would quote the value."""
+    try:
+        return parse(value)
+    except (ValueError, ArithmeticError):
+        raise Mismatch(f"the value is not a valid {what}") from None
+
+
 def in_field(name: str, error: Exception) -> Mismatch:
-    mismatch = error if isinstance(error, Mismatch) else Mismatch(str(error))
+    mismatch = error if isinstance(error, Mismatch) else Mismatch(describe(error))
     mismatch.path = (name, *mismatch.path)
     return mismatch
 

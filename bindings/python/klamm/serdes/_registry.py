@@ -30,14 +30,14 @@ class SchemaReference(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Schema:
-    """A schema's text with its references, like confluent-kafka's Schema."""
+    """A schema's text with its references, like confluent-kafka's Schema. It drops a byte order mark."""
 
     text: str
     type: SchemaType = "AVRO"
     references: Sequence[SchemaReference] = ()
 
     def __post_init__(self) -> None:
-        instance("text", self.text, str)
+        object.__setattr__(self, "text", instance("text", self.text, str).removeprefix("\ufeff"))
         references = (instance("a reference", item, SchemaReference) for item in items("references", self.references))
         object.__setattr__(self, "references", tuple(references))
 

@@ -103,8 +103,8 @@ def has_tags(value: dict[str, Any], tags: Tags) -> bool:
 
 
 def unknown_tag(value: dict[str, Any], tags: abc.Iterable[Tags], declared: Declared) -> str:
-    found = {key: value[key] for known in tags for key in known if key in value}
-    return f"{declared.place} is {declared}, which has no class for the tag {found}: add one"
+    keys = " and ".join(sorted({key for known in tags for key in known if key in value}))
+    return f"{declared.place} is {declared}, which has no class for the tag in the record's {keys}: add one"
 
 
 def no_class(name: str, declared: Declared) -> str:

@@ -1,12 +1,11 @@
 """Avro with a Schema Registry. It needs the extra klamm[avro]."""
 
-import json
 from typing import Any, TypeVar, overload
 
 from .._types import Config
 from ..errors import SchemaMismatchError
 from ._avro_reader import Decoder
-from ._avro_schema import AvroSchema, full_name
+from ._avro_schema import AvroSchema, full_name, parse_json
 from ._avro_writer import encoder
 from ._base import FromDict, Read, SchemaDeserializer, SchemaSerializer, ToDict, Write, parsing_schema
 from ._loader import Loader
@@ -54,7 +53,7 @@ class AvroSerializer(SchemaSerializer):
     ):
         own, name = _checked(schema), ""
         with parsing_schema():
-            if own and isinstance(root := json.loads(own.text), dict) and "name" in root:
+            if own and isinstance(root := parse_json(own.text), dict) and "name" in root:
                 name = full_name(root)
         super().__init__(registry, own, name, config, to_dict)
 
@@ -73,6 +72,7 @@ class AvroDeserializer(SchemaDeserializer[_T]):
     """Reads Avro, like Java's KafkaAvroDeserializer.
 
     schema: the reader's schema, to which each value is converted. By default, values have their writer's schema.
+        A record whose name is neither this schema's nor one of its aliases raises SchemaMismatchError.
     into: a dataclass, a pydantic model, or a union of those with the records' names. By default, records are dicts.
     from_dict: instead of `into`, takes a dict and its SerializationContext, and returns the value.
 

@@ -9,14 +9,19 @@ import math
 from collections.abc import Callable, Mapping
 from typing import Any, NoReturn, TypeVar, Union, overload
 
+from .._error_text import describe, path_text, safe_cause
 from .._types import Config
 from ..errors import SchemaMismatchError
 from ._base import FromDict, Read, SchemaDeserializer, SchemaSerializer, ToDict, Write, parsing_schema
 from ._json_mismatches import Mismatches, branch_of
+from ._json_subclasses import check_dump
 from ._json_validator import Validator
-from ._loader import Loader, LongNumber
+from ._loader import Loader
+from ._long_numbers import MAY_BE_LONG, LongNumber
 from ._models import (
+    UNDECLARED,
     Declared,
+    Mismatch,
     declared_by,
     dumper_for,
     is_list,
@@ -38,7 +43,10 @@ def _plain(value: Any) -> Any:
     """Returns a substitute for a value that the json module does not know."""
     kind = value.__class__
     if is_model(kind) or issubclass(kind, Mapping):
-        return dumper_for(kind, "json")(value)
+        dumped = dumper_for(kind, "json")(value)
+        if is_pydantic(kind):
+            check_dump(value, dumped, UNDECLARED)
+        return dumped
     if isinstance(value, enum.Enum):
         return value.value
     if is_numeric(value) and not value.shape:
@@ -63,7 +71,7 @@ def _parse_exactly(text: str) -> float:
     return LongNumber(text) if may_lose_digits else number
 
 
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
+_encode_plainly = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
 _decode = json.JSONDecoder(parse_float=_parse_float).decode  # takes NaN, which confluent-kafka writes
 _decode_exactly = json.JSONDecoder(parse_float=_parse_exactly).decode
 
@@ -72,13 +80,42 @@ def _refuse(reason: str, *_: object) -> NoReturn:
     raise SchemaMismatchError(reason)
 
 
+def _failing_path(value: Any, depth: int = 100) -> list[object]:
+    """Returns the keys and indexes that lead to the part of a value that cannot be encoded."""
+    with contextlib.suppress(ValueError, TypeError):
+        value = value if isinstance(value, (dict, list, tuple)) else _plain(value)
+    parts = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, (list, tuple)) else ()
+    for key, item in parts if depth else ():
+        try:
+            _encode_plainly(item).encode()
+        except (ValueError, TypeError):
+            return [str(key) if isinstance(value, dict) else key, *_failing_path(item, depth - 1)]
+    return []
+
+
+def _encode(value: Any) -> bytes:
+    try:
+        return _encode_plainly(value).encode()
+    except (ValueError, TypeError) as error:
+        if path := _failing_path(value):
+            raise Mismatch(f"{path_text(path)}: {describe(error)}") from None  # its notes quote the keys
+        raise
+
+
 def _parser(declared: Declared) -> Callable[[bytes], Any]:
-    if len(declared.members) == 1 and is_pydantic(hint := declared.members[0]):  # faster than parsing it twice
-        return model_of(hint, declared.context).validator(is_json=True)
     loader = Loader(is_json=True)
     load = loader.compile(declared)
     decode = _decode_exactly if loader.needs_digits else _decode
-    return lambda data: load(decode(data.decode()))
+
+    def parse(data: bytes) -> Any:
+        return load(decode(data.decode()))
+
+    if len(declared.members) > 1 or not is_pydantic(hint := declared.members[0]):
+        return parse
+    validate = model_of(hint, declared.context).validator(is_json=True)  # faster than parsing it twice
+    return (
+        (lambda data: parse(data) if MAY_BE_LONG.search(data) else validate(data)) if loader.needs_digits else validate
+    )
 
 
 def _validator(schema: Schema, imports: Imports) -> Validator:
@@ -95,7 +132,8 @@ class JsonSerializer(SchemaSerializer):
     config: replaces serializer keys of the registry's configuration.
 
     pydantic decides how its models are written, so a SecretStr becomes asterisks. In a dict or a dataclass, a Decimal,
-    a UUID and a time become strings, and NaN and infinity are refused.
+    a UUID and a time become strings, and NaN and infinity are refused. So is a subclass whose fields pydantic would
+    drop, because the annotation names only its base class.
 
     The validator is jsonschema-rs. It never reads a URL or a file, but does not limit the time or memory that a schema
     takes. Unlike that of C++, it accepts unevaluated*, dynamic references, lookaround and backreferences.
@@ -122,13 +160,13 @@ class JsonSerializer(SchemaSerializer):
 
     def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
         if not self._settings["json.fail.invalid.schema"]:
-            return b"", lambda value: _encode(value).encode()
+            return b"", _encode
         validator = _validator(chosen.schema, call.imports(chosen.schema, chosen.subject))
 
         def write(value: Any) -> bytes:
-            text = _encode(value)
-            validator.validate(text)
-            return text.encode()
+            data = _encode(value)
+            validator.validate(data.decode())
+            return data
 
         return b"", write
 
@@ -179,8 +217,9 @@ class JsonDeserializer(SchemaDeserializer[_T]):
             try:
                 return parse(data)
             except (ValueError, TypeError) as error:
-                if reason := mismatches.of_failed_value(_decode(data.decode())):
-                    raise SchemaMismatchError(reason) from error
-                raise
+                failure = error  # as the context of the next error, its text would get into tracebacks
+            if reason := mismatches.of_failed_value(_decode(data.decode())):
+                raise SchemaMismatchError(reason) from safe_cause(failure)
+            raise failure
 
         return read

@@ -3,12 +3,12 @@
 import base64
 import dataclasses
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, TypeAlias, TypeVar
 
-from .._driver import log
+from .._arguments import instance, items
 from .._types import Config
-from ..errors import SerializationError
+from ..errors import SchemaMismatchError, SerializationError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long, write_long
 from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 
@@ -28,8 +28,8 @@ def _is_descriptor(text: str) -> bool:
     return bool(re.fullmatch(r"[A-Za-z0-9+/]+=*", text))
 
 
-def _messages(text: str, counts_implicit: bool = False) -> dict[_Path, str]:
-    """Returns the full name at each path of indexes, for a .proto file or a descriptor in base64."""
+def _messages(text: str, counts_implicit: bool = False, with_package: bool = True) -> dict[_Path, str]:
+    """Returns the name at each path of indexes, for a .proto file or a descriptor in base64."""
 
     def walk(messages: Any, path: _Path) -> Iterator[tuple[_Path, str]]:
         for index, message in enumerate(messages):
@@ -40,7 +40,8 @@ def _messages(text: str, counts_implicit: bool = False) -> dict[_Path, str]:
         file = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(text))
     else:
         file = _outline(text, counts_implicit)
-    return {path: f"{file.package}.{name}".lstrip(".") for path, name in walk(file.message_type, ())}
+    package = file.package if with_package else ""
+    return {path: f"{package}.{name}".lstrip(".") for path, name in walk(file.message_type, ())}
 
 
 def _outline(text: str, counts_implicit: bool) -> descriptor_pb2.FileDescriptorProto:
@@ -157,33 +158,52 @@ class ProtobufSerializer(SchemaSerializer):
 class ProtobufDeserializer(SchemaDeserializer[_T]):
     """Reads Protobuf, like Java's KafkaProtobufDeserializer with specific.protobuf.value.type.
 
-    message_type: a class from protoc. A record of another message is bad, if its schema also has this one. Otherwise
-        the deserializer assumes that the type was renamed, and logs a warning.
+    message_type: a class from protoc. A record's message must have its name, in any package. Another one raises
+        SchemaMismatchError. If the writer's schema or one of its references has the class itself, a message of that
+        name in another package counts as another one.
+    former_names: other messages to read as this one, such as ["Order"] or ["shop.Order"].
 
     The constructor sends nothing.
     """
 
     _type = "PROTOBUF"
 
-    def __init__(self, registry: SchemaRegistry, message_type: type[_T]):
+    def __init__(self, registry: SchemaRegistry, message_type: type[_T], *, former_names: Iterable[str] = ()):
         super().__init__(registry)
         self._class = _checked(message_type)
+        self._former_names = {instance("a former name", name, str) for name in items("former_names", former_names)}
+
+    def _paths(self, call: Call, writer: RegisteredSchema, messages: dict[_Path, str]) -> set[_Path]:
+        """Returns the positions in the writer's schema that may be read."""
+        descriptor, names, text = self._class.DESCRIPTOR, set(self._former_names), writer.schema.text
+        # A message that wraps the expected one may have the same name in another package.
+        imported = (_messages(other.text).values() for other in call.imports(writer.schema, writer.subject))
+        if descriptor.full_name in messages.values() or not any(descriptor.full_name in found for found in imported):
+            names.add(descriptor.full_name.removeprefix(f"{descriptor.file.package}."))
+
+        def find(counts_implicit: bool) -> set[_Path]:
+            forms = (_messages(text, counts_implicit, with_package) for with_package in (True, False))
+            return {path for form in forms for path, name in form.items() if name in names}
+
+        # A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
+        return find(counts_implicit=False) | (find(counts_implicit=True) - messages.keys())
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         name, messages = self._class.DESCRIPTOR.full_name, _messages(writer.schema.text)
-        # A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
-        if shifted := _path_of(name, _messages(writer.schema.text, counts_implicit=True)):
-            messages.setdefault(shifted, name)
-        is_renamed = not shifted and not any(
-            name in _messages(text).values() for _, text, _ in call.imports(writer.schema, writer.subject)
-        )
-        if is_renamed:
-            log.warning("schema id %s has no message %s; assuming that it was renamed", writer.id or writer.guid, name)
+        paths = self._paths(call, writer, messages)
+
+        def refusal(path: _Path) -> Exception:
+            if path in messages:
+                advice = "if that is a former name, pass it in former_names"
+                return SchemaMismatchError(f"the record holds the message {messages[path]}, not {name}; {advice}")
+            if not messages:
+                return SchemaMismatchError(f"the record's schema has no message {name}")
+            return ValueError("the record's Protobuf message indexes name no message of its schema")
 
         def read(data: bytes, header: bytes | None) -> Any:
             path, end = _decode_path(data if header is None else header)
-            if messages.get(path) != name and not is_renamed:
-                raise ValueError(f"the record holds the message {messages.get(path, list(path))}, not {name}")
+            if path not in paths:
+                raise refusal(path)
             message = self._class.FromString(data[end:] if header is None else data)
             if not message.IsInitialized():
                 raise ValueError(f"required fields are missing: {', '.join(message.FindInitializationErrors())}")

@@ -89,7 +89,7 @@ class KLAMM_EXPORT RecordDecoder {
                                             const std::shared_ptr<const void>& owner, std::size_t index) = 0;
 
   const Interruptible* caller = nullptr;  ///< poll() sets it, and it is valid during decode()
-  bool isRecordBad = true;                ///< false if the last failure was a wakeup or a schema registry's
+  bool blamesRecord = true;               ///< false if the last failure was a wakeup or a schema registry's
 
  protected:
   ~RecordDecoder() = default;

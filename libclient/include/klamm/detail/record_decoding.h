@@ -182,13 +182,16 @@ void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>&
       throw AtRecord(thrown, record.topicPartition(), record.offset);
     } catch (const RegistryAccessException& thrown) {
       throw AtRecord(thrown, record.topicPartition(), record.offset);
+    } catch (const SchemaMismatchException& thrown) {
+      throw AtRecord(thrown, record.topicPartition(), record.offset);
     } catch (const std::exception& thrown) {
       std::throw_with_nested(RecordDeserializationException(record, role, thrown.what()));
     } catch (...) {
       std::throw_with_nested(RecordDeserializationException(record, role, {}));
     }
   } catch (const KafkaException& thrown) {
-    isRecordBad = thrown.error().code() == ErrorCode::SerializationFailed;
+    const ErrorCode code = thrown.error().code();
+    blamesRecord = code == ErrorCode::SerializationFailed || code == ErrorCode::SchemaMismatch;
     failure_ = std::current_exception();
   }
 }

@@ -6,7 +6,6 @@
 #include <klamm/detail/export.h>
 #include <klamm/serdes/schema_registry.h>
 
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -64,15 +63,23 @@ struct ProtobufFile {
   std::string descriptor = {};  ///< a serialized FileDescriptorProto
   std::vector<std::string> imports = {};
 };
-/// Returns the indexes of a message in a descriptor, or an empty list.
-using FindProtobufMessage = std::vector<std::int32_t> (*)(const std::string& descriptor, const std::string& fullName);
+/// Returns a descriptor's package and its messages, without their fields, in the syntax of a .proto file.
+using OutlineProtobuf = std::string (*)(const std::string& descriptor);
+
+/// The message that a deserializer reads. Threading: value type.
+struct ExpectedMessage {
+  std::string name = {};  ///< the full name
+  std::string package = {};
+  std::vector<std::string> formerNames = {};
+  OutlineProtobuf outline = nullptr;
+};
 
 /// Writes everything but the payload. Each file follows its imports, and the last one has the message.
 [[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry,
                                                                              const Config& overrides,
                                                                              const std::vector<ProtobufFile>& files,
                                                                              const std::string& message,
-                                                                             FindProtobufMessage findMessage);
+                                                                             OutlineProtobuf outline);
 /// Takes each value as a std::string.
 [[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& registry,
                                                                                  const Schema& schema,
@@ -81,7 +88,6 @@ using FindProtobufMessage = std::vector<std::int32_t> (*)(const std::string& des
 [[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> jsonPayloadFinder(const SchemaRegistry& registry);
 /// Checks that each record's schema exists, and that the record can hold this message.
 [[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> protobufPayloadFinder(const SchemaRegistry& registry,
-                                                                                      const std::string& message,
-                                                                                      FindProtobufMessage findMessage);
+                                                                                      ExpectedMessage expected);
 
 }  // namespace klamm::detail

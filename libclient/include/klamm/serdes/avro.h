@@ -57,8 +57,8 @@ struct AvroFormat {
 
 /// Returns a serializer that writes with `schema`. `overrides` replaces serializer keys of the registry's Config; an
 /// invalid one causes ConfigException. With use.latest.version or use.schema.id, values must still match `schema`.
-/// Avro's schema resolution then converts them, which is slower if the schemas differ. Another time unit or decimal
-/// scale is refused.
+/// Avro's schema resolution then converts them, which is slower if the schemas differ. Times and decimals get the
+/// unit and the scale of the registry's schema.
 template <class T = AvroValue>
 [[nodiscard]] std::shared_ptr<SchemaSerializer<T>> avroSerializer(const SchemaRegistry& registry, const Schema& schema,
                                                                   const Config& overrides = {}) {
@@ -75,6 +75,7 @@ template <class T = AvroValue>
 }
 
 /// Returns a deserializer that converts each record from its writer's schema to `schema`, which need not be registered.
+/// It throws SchemaMismatchException for a record whose name is neither that of `schema` nor one of its aliases.
 template <class T = AvroValue>
 [[nodiscard]] std::shared_ptr<Deserializer<T>> avroDeserializer(const SchemaRegistry& registry, const Schema& schema,
                                                                 AvroLimits limits = {}) {

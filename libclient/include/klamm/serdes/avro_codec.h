@@ -30,8 +30,10 @@
 // As in Java, a writer rounds a number to the nearest float or double, and truncates a finer time towards the past.
 // An overflow is an error.
 //
-// As in Java, a reader ignores the writer's logical types, and checks a record's name only in a union. So never change
-// a timestamp's unit or a decimal's scale; add a new field instead.
+// A reader converts a time to its own unit, rounding towards the past, and a decimal to its own scale, never rounding.
+// A record must have the reader's name or one of its aliases; the namespace may differ.
+//
+// Errors name the field, and never quote a value or a map's key.
 //
 // Nothing here blocks.
 
@@ -192,6 +194,9 @@ class AvroReader {
   /// Decodes one value. Throws SerializationException with the field's path if the data is damaged, cannot be
   /// converted, or exceeds the limits or 100 levels. Like Java, it ignores bytes after the value. Strings are not
   /// checked for UTF-8.
+  ///
+  /// Throws SchemaMismatchException if the reader's schema cannot take the value's named type, or if a logical type has
+  /// another meaning there, such as a date for a timestamp.
   [[nodiscard]] T read(BytesView bytes) const {
     T value{};
     read(bytes, value);

@@ -43,22 +43,21 @@ struct ProtobufFormat {
     files.push_back(std::move(entry));
   }
 
-  static std::vector<std::int32_t> findMessage(const std::string& descriptor, const std::string& fullName) {
+  static void appendMessages(const google::protobuf::RepeatedPtrField<google::protobuf::DescriptorProto>& messages,
+                             std::string& out) {
+    for (const google::protobuf::DescriptorProto& message : messages) {
+      out.append("message ").append(message.name()).append("{");
+      appendMessages(message.nested_type(), out);
+      out += '}';
+    }
+  }
+
+  static std::string outline(const std::string& descriptor) {
     google::protobuf::FileDescriptorProto file;
     if (!file.ParseFromString(descriptor)) return {};
-    const std::string wanted = fullName + '.';
-    std::string scope = file.package().empty() ? "" : std::string(file.package()) + '.';
-    std::vector<std::int32_t> path;
-    for (const auto* messages = &file.message_type(); scope != wanted;) {
-      const auto scopeOf = [&](int index) { return scope + std::string(messages->Get(index).name()) + '.'; };
-      int index = 0;
-      while (index < messages->size() && !wanted.starts_with(scopeOf(index))) ++index;
-      if (index == messages->size()) return {};
-      path.push_back(index);
-      scope = scopeOf(index);
-      messages = &messages->Get(index).nested_type();
-    }
-    return path;
+    std::string out = file.package().empty() ? "" : "package " + std::string(file.package()) + ';';
+    appendMessages(file.message_type(), out);
+    return out;
   }
 
   static void checkRequired(const google::protobuf::Message& message) {
@@ -101,16 +100,20 @@ template <class T>
   std::vector<detail::ProtobufFile> files;
   ProtobufFormat::collect(*T::descriptor()->file(), files);
   return std::make_shared<detail::FormatSerializer<T, ProtobufFormat>>(detail::protobufTagger(
-      registry, overrides, files, std::string(T::descriptor()->full_name()), &ProtobufFormat::findMessage));
+      registry, overrides, files, std::string(T::descriptor()->full_name()), &ProtobufFormat::outline));
 }
 
-/// Returns a deserializer that parses each record as a T. It refuses a record that names another message, if the
-/// writer's schema or one of its references has T. Otherwise it assumes that the type was renamed, and warns once for
-/// each schema through the logger of the registry's Config.
+/// Returns a deserializer that parses each record as a T. A record's message must have T's name, in any package, or one
+/// of `formerNames`, such as "Order" or "shop.Order". Another one causes SchemaMismatchException. If the writer's
+/// schema or one of its references has T itself, a message of that name in another package counts as another one.
 template <class T>
-[[nodiscard]] std::shared_ptr<Deserializer<T>> protobufDeserializer(const SchemaRegistry& registry) {
-  return std::make_shared<detail::FormatDeserializer<T, detail::ProtobufFormat>>(detail::protobufPayloadFinder(
-      registry, std::string(T::descriptor()->full_name()), &detail::ProtobufFormat::findMessage));
+[[nodiscard]] std::shared_ptr<Deserializer<T>> protobufDeserializer(const SchemaRegistry& registry,
+                                                                    std::vector<std::string> formerNames = {}) {
+  return std::make_shared<detail::FormatDeserializer<T, detail::ProtobufFormat>>(
+      detail::protobufPayloadFinder(registry, {.name = std::string(T::descriptor()->full_name()),
+                                               .package = std::string(T::descriptor()->file()->package()),
+                                               .formerNames = std::move(formerNames),
+                                               .outline = &detail::ProtobufFormat::outline}));
 }
 
 }  // namespace klamm

@@ -57,6 +57,8 @@ class KLAMM_EXPORT SchemaRegistryException : public SerializationException {
 /// - RegistryAccessException if TLS or the credentials fail, or if the URL is not a registry's. A deserializer also
 ///   throws it for a schema that it cannot use, such as one with an encryption rule.
 ///
+/// A deserializer throws SchemaMismatchException if a record has another type than it expects.
+///
 /// Threading: thread-safe.
 class KLAMM_EXPORT SchemaRegistry {
  public:

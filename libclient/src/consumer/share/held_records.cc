@@ -61,9 +61,9 @@ Error HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::
     const bool isLimited = state == State::Unread && partition.acquisition().pacedAt;
     if (!partition.offer(state, isLimited ? limit : SIZE_MAX, out, decoder)) {
       if (out.count > 0) break;
-      // A bad record is released, or every poll would fail on it. After a wakeup or an outage of the schema registry,
-      // it stays, because releasing would use up the deliveries of a good record.
-      if (decoder->isRecordBad) partition.releaseFirst(state);
+      // A bad or mismatched record is released, or every poll would fail on it. After a wakeup or an outage of the
+      // schema registry, it stays, because releasing would use up the deliveries of a good record.
+      if (decoder->blamesRecord) partition.releaseFirst(state);
       return {ErrorCode::SerializationFailed, "cannot deserialize a record"};
     }
     if (out.count > 0) continue;

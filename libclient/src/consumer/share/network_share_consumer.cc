@@ -325,7 +325,7 @@ Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::Poll
   // A deserializer that waits, as for a schema registry, gives up at a wakeup or a stop request. That is no fault of
   // the record, which stays for the next poll.
   const bool decoderGaveUp =
-      error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->isRecordBad;
+      error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->blamesRecord;
   if (decoderGaveUp && interruption.isInterrupted()) {
     const bool wasWoken = shared_.wakeupRequested.exchange(false);
     return wasWoken ? Error(ErrorCode::Wakeup) : Error();

@@ -143,6 +143,28 @@ def fastavro_difference(ours, theirs):
         return "fastavro promotes to an earlier branch although the union has the exact type"
 
 
+def is_rescaled(ours, theirs):
+    if type(ours) is type(theirs) is int:
+        return any(ours in (theirs * factor, theirs // factor) for factor in (10**3, 10**6))
+    if type(ours) is type(theirs) is bytes:
+        return len({str(int.from_bytes(data, signed=True)).rstrip("0") for data in (ours, theirs)}) == 1
+
+
+def deliberate_difference(case, java, ours, verdict):
+    """Java reads a record of any name, and the others ignore logical types."""
+    if outcome(ours) is None:
+        if outcome(java.resolved) is None and outcome(java.aliased) is None:
+            return None
+        if re.search("logical type|does not fit a decimal|time is out of range", ours):
+            return "we refuse a value that the reader's logical type cannot hold"
+        is_renamed = "has no alias for it" in ours and verdict == "INCOMPATIBLE" and outcome(java.resolved) is not None
+        return is_renamed and "Java reads a renamed record without an alias; we refuse, like Java's verdict"
+    for theirs in filter(outcome, (java.aliased, java.resolved)):
+        different = list(leaves(decoded(ours, case.reader), decoded(theirs, case.reader)))
+        if different and all(is_rescaled(*pair) for pair in different):
+            return "we convert a time's unit or a decimal's scale"
+
+
 def compare(case, java, ours):
     """Yields what was compared, the kind of result (false for a failure), and details."""
     yield "printed schema", compare_schemas(java.schema, ours.schema), java.schema, ours.schema
@@ -155,6 +177,9 @@ def compare(case, java, ours):
         yield "readable JSON", compare_readable(readable, own.readable), readable, own.readable
         if "at least one byte" in own.resolved:
             yield "resolved", "an empty value became a decimal, which our peer cannot write"
+            continue
+        if kind := deliberate_difference(case, theirs, own.resolved, java.verdict):
+            yield "resolved", kind
             continue
         yield "resolved, against Java", compare_with_java(theirs, own.resolved, java.verdict, python), theirs, own
         kind = compare_with_fastavro(case, own.resolved, java.verdict, python)

@@ -14,6 +14,7 @@ import socket
 import subprocess
 import sys
 import threading
+import traceback
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
@@ -220,8 +221,8 @@ def doubling(levels):
         (doubling(25), b"", "too many values"),
         (record("R", next=["null", "R"]), b"\2" * 900_000, "nested more than 100"),
         ("string", b"\xfe\xff\xff\xff\x07a", "ends too early"),
-        (["null", "int"], b"\1\2", "union index -1"),
-        (SIZE, b"\1", "enum index -1"),
+        (["null", "int"], b"\1\2", "invalid union index"),
+        (SIZE, b"\1", "invalid enum index"),
         ("long", b"\xff" * 30 + b"\0", "more than 64 bits"),
         (MONEY, b"\1" * 900_000, "more than 1024 bytes"),
     ],
@@ -847,22 +848,145 @@ def test_avro_writes_one_type_of_a_union_of_references(registry, context, carry)
     assert writer.serialize({"id": 3}, context)[5:] == b"\2\6"
 
 
-def test_protobuf_checks_the_type_of_the_message(registry, context, register, messages, carry, caplog):
+def test_protobuf_checks_the_type_of_the_message(registry, context, register, messages, carry):
     prefix, Order = register(PROTO, "PROTOBUF"), messages["shop.Order"]
     Line = type(Order().gift)
     reader = ProtobufDeserializer(registry, Line)
     for config in (LATEST, {}):
         assert carry(ProtobufSerializer(registry, Line, config=config), Line(size="L"), reader) == Line(size="L")
-    for data, reason in ((b"\0", "shop.Other, not shop.Order.Line"), (b"\xfe\xff\xff\x07", "indexes are invalid")):
+    with pytest.raises(errors.SchemaMismatchError, match="shop.Other, not shop.Order.Line"):
+        reader.deserialize(prefix + b"\0", context)
+    for data, reason in ((b"\2\x20", "no message of its schema"), (b"\xfe\xff\xff\x07", "indexes are invalid")):
         with pytest.raises(errors.SerializationError, match=reason):
             reader.deserialize(prefix + data, context)
     with pytest.raises(errors.SerializationError, match="expected the message shop.Order.Line, but got dict"):
         ProtobufSerializer(registry, Line).serialize({}, context)
     with pytest.raises(errors.SerializationError, match="PROTOBUF, not AVRO"):
         AvroDeserializer(registry).deserialize(prefix, context)
-    assert not caplog.text
-    ProtobufDeserializer(registry, descriptor_pb2.FileOptions).deserialize(prefix + b"\0", context)
-    assert "renamed" in caplog.text
+
+
+def test_protobuf_reads_only_a_message_with_its_name_or_a_former_one(registry, context, register, messages):
+    def read(index, **options):
+        return ProtobufDeserializer(registry, Other, **options).deserialize(prefix + index + b"\n\1a", context)
+
+    Other = messages["shop.Other"]
+    text = '\ufeffsyntax = "proto3";\r\npackage old;\r\nmessage Refund {}\r\nmessage Other {}\r\n'
+    prefix = register(text, "PROTOBUF")
+    assert read(b"\2\2") == Other(id="a")
+    for names in ([], ["new.Refund"]):
+        with pytest.raises(errors.SchemaMismatchError, match="old.Refund, not shop.Other.*former_names"):
+            read(b"\0", former_names=names)
+    assert read(b"\0", former_names=["Refund"]) == read(b"\0", former_names=["A", "old.Refund"]) == Other(id="a")
+    with pytest.raises(TypeError, match="former_names"):
+        read(b"\0", former_names="Refund")
+
+
+@pytest.mark.parametrize("kind", ["avro", "json"])
+def test_a_schema_may_be_saved_by_windows_and_avro_may_have_comments(registry, carry, kind):
+    if kind == "json":
+        text = '\ufeff{"title": "Row",\r\n"type": "object"}\r\n\r\n'
+        assert carry(JsonSerializer(registry, text, config=VALIDATING), {}, JsonDeserializer(registry)) == {}
+        return
+    fields = json.dumps(record("Row", url=("string", 'http://a/*b*/"')))[1:]
+    text = f'\ufeff// "Größe\r\n{{/* a\r\n// b */{fields} // the end'
+    assert carry(AvroSerializer(registry, text), {}, AvroDeserializer(registry, text)) == {"url": 'http://a/*b*/"'}
+    with pytest.raises(errors.IllegalArgumentError, match="line 3 column 5"):
+        AvroSerializer(registry, "/*\n\n*/ {")
+
+
+def test_avro_refuses_a_uuid_that_would_come_back_as_text(registry, context):
+    def carry(hint, kind, value):
+        Ref, context.topic = model("pydantic", "Ref", id=hint), uuid.uuid4().hex
+        data = AvroSerializer(registry, record("Ref", id=kind)).serialize(Ref(id=value), context)
+        return AvroDeserializer(registry, into=Ref).deserialize(data, context).id
+
+    key = uuid.UUID(int=7)
+    for kind, value in ((["long", "string"], key), ("string", key), ("string", Decimal(1))):
+        with pytest.raises(errors.SerializationError, match="id: a .* would come back as a str"):
+            carry(int | str | uuid.UUID | Decimal, kind, value)
+    assert carry(int | str | uuid.UUID, ["long", "string"], "text") == "text"
+    assert carry(int | str | uuid.UUID, ["long", UUID], key) == key
+    assert carry(int | uuid.UUID, ["long", "string"], key) == key
+
+
+@pytest.mark.parametrize("is_list", [False, True])
+def test_avro_takes_a_serializers_number_only_in_the_unit_of_its_field(registry, carry, is_list):
+    def write(serialize):
+        hint = Annotated[datetime, pydantic.PlainSerializer(serialize)]
+        Event = model("pydantic", "Event", at=list[hint] if is_list else hint | None)
+        return carry(writer, Event(at=value), AvroDeserializer(registry))["at"]
+
+    at = datetime(2027, 1, 8, tzinfo=UTC)
+    value = [at] if is_list else at
+    writer = AvroSerializer(registry, record("Event", at=array(TIME) if is_list else ["null", TIME]))
+    assert write(lambda at: int(at.timestamp() * 1000)) == value
+    for serialize in (lambda at: int(at.timestamp()), lambda at: at.timestamp()):
+        with pytest.raises(errors.SerializationError, match="at: .*not its timestamp-millis"):
+            write(serialize)
+
+
+def test_json_keeps_all_digits_of_a_pydantic_decimal(registry, context, register):
+    Line = model("pydantic", "Line", price=Decimal | None, rate=float, rest=Any)
+    Order = model("pydantic", "Order", lines=list[Line], taxes=dict[str, Decimal])
+    number = "1234567890.1234567891"
+    text = '{"lines": [{"price": N, "rate": N, "rest": N}], "taxes": {"a": N, "b": 0.1}}'.replace("N", number)
+    line = Line(price=number, rate=float(number), rest=float(number))
+    prefix, order = register({}, "JSON"), Order(lines=[line], taxes={"a": number, "b": "0.1"})
+    for into, form, value in ((Order, "%s", order), (list[Order], "[%s]", [order])):
+        assert JsonDeserializer(registry, into=into).deserialize(prefix + (form % text).encode(), context) == value
+    reader = JsonDeserializer(registry, into=model("pydantic", "Row", price=Decimal | str))
+    with pytest.raises(errors.SerializationError, match="price: pydantic would round"):
+        reader.deserialize(prefix + b'{"price": %s}' % number.encode(), context)
+
+
+def test_json_refuses_a_subclass_whose_fields_pydantic_would_drop(registry, carry):
+    def write(hint, value):
+        Order = model("pydantic", "Order", payment=hint)
+        return carry(JsonSerializer(registry, {}), Order(payment=value), JsonDeserializer(registry))["payment"]
+
+    Payment = model("pydantic", "Payment", cents=int)
+    Card = pydantic.create_model("Card", __base__=Payment, last4=str)
+    card = Card(cents=1, last4="4242")
+    holders = (Payment | None, card), (list[Payment], [card]), (pydantic.RootModel[dict[str, Payment]], {"a": card})
+    for hint, value in holders:
+        with pytest.raises(errors.SerializationError, match="payment: pydantic has dropped Card.last4"):
+            write(hint, value)
+    for hint in (pydantic.SerializeAsAny[Payment], Payment | Card, Any):
+        assert write(hint, card) == {"cents": 1, "last4": "4242"}
+    assert write(Payment, pydantic.create_model("Cash", __base__=Payment)(cents=1)) == {"cents": 1}
+
+
+def assert_hides_the_data(call, field):
+    with pytest.raises(errors.KafkaError, match=field) as caught:
+        call()
+    chain = "".join(traceback.format_exception(caught.value, limit=0))
+    assert "4242" not in chain
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize("hint", [int, Size, uuid.UUID, datetime, Decimal, dict[int, int], dict[str, int]])
+def test_a_deserializers_error_quotes_no_data(registry, context, register, style, hint):
+    text = "4242x".ljust(32, "0")
+    data = register({}, "JSON") + json.dumps({"card": {text: text} if hint.__name__ == "dict" else text}).encode()
+    reader = JsonDeserializer(registry, into=model(style, "Row", card=hint))
+    assert_hides_the_data(lambda: reader.deserialize(data, context), "card")
+    assert_hides_the_data(lambda: reader.deserialize(data[:20], context), "(?i)string")
+
+
+@pytest.mark.parametrize(
+    "kind, value",
+    [("int", 424242424242), ("float", 4242e60), (SIZE, "4242"), (UUID, "4242x".ljust(32)), (MONEY, Decimal("0.4242"))],
+)
+def test_an_avro_serializers_error_quotes_no_data(registry, context, kind, value):
+    writer = AvroSerializer(registry, record("Row", card=kind))
+    assert_hides_the_data(lambda: writer.serialize({"card": value}, context), "card")
+
+
+@pytest.mark.parametrize("value", ["4242", {"4242": 4242}, {"4242": math.nan}, [b"4242"]])
+def test_a_json_serializers_error_quotes_no_data(registry, context, value):
+    schema = {"properties": {"card": {"type": "object", "additionalProperties": {"maximum": 1}}}}
+    writer = JsonSerializer(registry, schema, config=VALIDATING)
+    assert_hides_the_data(lambda: writer.serialize({"card": value}, context), r"\$\.card")
 
 
 def test_protobuf_indexes_may_count_groups(registry, context, register, messages):

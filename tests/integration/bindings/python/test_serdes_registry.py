@@ -469,6 +469,7 @@ def test_avro_follows_the_shared_table(server, row):
         assert as_json(run_avro_row(server.registry(), row)) == as_json(expected["result"])
         return
     classes = {"error": SerializationError, "unusable": Denied, "invalid": klamm.errors.IllegalArgumentError}
+    classes["mismatch"] = klamm.errors.SchemaMismatchError
     (column,) = classes.keys() & expected.keys()
     with pytest.raises(classes[column], match=expected[column]):
         run_avro_row(server.registry(), row)

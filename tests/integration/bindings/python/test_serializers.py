@@ -8,6 +8,7 @@ import pickle
 import signal
 import weakref
 
+import pydantic
 import pytest
 
 import klamm
@@ -66,6 +67,17 @@ def test_a_bad_record_is_raised_until_it_is_skipped(kafka, member, read):
         assert (error.record.value, error.is_key, type(error.__cause__)) == (b"oops", False, ValueError)
         consumer.seek(error.topic_partition, error.offset + 1)
         assert read(consumer)[0].value == 11
+
+
+def test_neither_a_dead_letter_nor_the_log_quotes_what_pydantic_refuses(kafka, member, caplog):
+    Card = pydantic.create_model("Card", number=int)
+    kafka.produce("cards", ['{"number": "4242x"}', '{"number": 1}'])
+    options = {"ordering": "partition", "dead_letter_topic": "dead"}
+    consumer = klamm.ParallelConsumer(member, value_deserializer=Card.model_validate_json, **options)
+    consumer.run(["cards"], lambda record: consumer.stop())
+    (dead,) = kafka.records("dead")
+    assert "$.number" in str(dead.headers)
+    assert "4242x" not in str(dead.headers) + caplog.text
 
 
 @pytest.mark.parametrize("handler", ["raise", "commit", "close"])

@@ -1,6 +1,8 @@
 #include <klamm/serdes/json.h>
 #include <pthread.h>
 
+#include <map>
+#include <set>
 #include <tuple>
 
 #include "serdes/json_pattern.h"
@@ -12,6 +14,16 @@ struct Point {
   int x = 0;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Point, x)
+
+/// Writes a field that it does not read.
+struct Stamped {};
+static void from_json(const nlohmann::json&, Stamped&) {}
+static void to_json(nlohmann::json& json, const Stamped&) { json = {{"version", 0}}; }
+
+struct OnlyRead {
+  int x = 0;
+};
+static void from_json(const nlohmann::json& json, OnlyRead& value) { json.at("x").get_to(value.x); }
 }  // namespace klamm::test
 
 template <>
@@ -59,6 +71,43 @@ TEST_F(JsonSerdes, TheCodecNeedsOneLineAndBoundsTheDepth) {
   EXPECT_FAILS(JsonCodec<nlohmann::json>::encode(nlohmann::json::parse(nested(100'000))), "100 levels");
   EXPECT_FAILS(JsonCodec<std::string>::encode("\xff"), "UTF-8");
   for (const float number : {NAN, -INFINITY}) EXPECT_FAILS(JsonCodec<std::vector<float>>::encode({number}), "NaN");
+}
+
+TEST_F(JsonSerdes, TheCodecRefusesANumberThatItsFieldCannotHold) {
+  for (const char* number : {"4294967297", "2147483648", "-2147483649", "1.5", "-0.25"}) {
+    EXPECT_FAILS(JsonCodec<std::vector<Point>>::decode(fmt::format(R"([{{"x":300}},{{"x":{}}}])", number)),
+                 R"(\$\[1\]\.x: the number does not fit.*SERIALIZATION_FAILED)")
+        << number;
+  }
+  EXPECT_FAILS(JsonCodec<std::uint8_t>::decode("256"), "does not fit");
+  EXPECT_FAILS(JsonCodec<std::uint64_t>::decode("-1"), "does not fit");
+  EXPECT_FAILS(JsonCodec<std::int64_t>::decode("9223372036854775808"), "does not fit");
+  EXPECT_FAILS(JsonCodec<float>::decode("1e60"), "does not fit");
+}
+
+TEST_F(JsonSerdes, TheCodecTakesEveryNumberThatFits) {
+  EXPECT_EQ(Codec<Point>::decode(R"({"x":-2147483648,"y":1.5})").x, INT32_MIN);
+  EXPECT_EQ(Codec<Point>::decode(R"({"x":2e3})").x, 2000);
+  EXPECT_EQ(JsonCodec<std::uint64_t>::decode("18446744073709551615"), UINT64_MAX);
+  EXPECT_EQ(JsonCodec<std::int64_t>::decode("1e12"), 1'000'000'000'000);
+  EXPECT_EQ(JsonCodec<std::vector<float>>::decode("[0.1,20000001]"), (std::vector{0.1F, 2e7F}));
+  EXPECT_EQ(JsonCodec<std::set<int>>::decode("[257,2.0,1]"), (std::set{1, 2, 257}));
+  for (const char* text : {R"({"version":512})", R"({"version":0.5})"})
+    EXPECT_NO_THROW((void)JsonCodec<Stamped>::decode(text));
+  EXPECT_EQ(JsonCodec<OnlyRead>::decode(R"({"x":300})").x, 300);
+}
+
+TEST_F(JsonSerdes, ErrorsQuoteNoValueAndNoKey) {
+  for (const char* text : {R"({"x":"4242)", R"({"x":4242e999})", R"({"x":4242x})", R"({"4242":0.4242})"}) {
+    try {
+      (void)JsonCodec<std::map<std::string, int>>::decode(text);
+      ADD_FAILURE() << text;
+    } catch (const SerializationException& thrown) {
+      EXPECT_THAT(thrown.what(), testing::Not(testing::HasSubstr("4242")));
+    }
+  }
+  EXPECT_FAILS(JsonCodec<nlohmann::json>::encode({{"rates", {{"a@b.c", NAN}}}}), R"(\$\.rates\[\*\]: .*NaN)");
+  check(R"({"additionalProperties":{"type":"null"}})", R"({"a@b.c":1})", R"(at \$\[\*\]: )");
 }
 
 TEST_F(JsonSerdes, ValidatesAgainstTheSchemaThatItNames) {

@@ -1,4 +1,4 @@
-// Each kind of consumer meets a new schema id while the registry is down.
+// Each kind of consumer meets a new schema id while the registry is down, or a record of another type.
 
 #include <gmock/gmock.h>
 #include <klamm/broker/embedded.h>
@@ -112,6 +112,26 @@ TEST_F(RegistryOutage, AParallelConsumerStopsForAWrongUrlAndOutlastsAnOutage) {
   handleInParallel();
   EXPECT_THAT(seen, ElementsAre("tea"));
   EXPECT_THAT(kafka.values("dead"), ElementsAre());
+}
+
+TEST_F(RegistryOutage, ARecordOfAnotherTypeIsNeitherSkippedNorADeadLetter) {
+  const auto payments = avroDeserializer(SchemaRegistry::connect({{"schema.registry.url", registry.url()}}),
+                                         R"({"type":"record","name":"Payment","fields":[]})");
+  const auto writer = avroSerializer(SchemaRegistry::connect({{"schema.registry.url", registry.url()}}),
+                                     R"({"type":"record","name":"Refund","fields":[]})");
+  Producer<std::string, AvroValue>(config, {.valueSerializer = writer})
+      .send({.topic = "payments", .value = AvroValue::record()})
+      .get();
+  {
+    ParallelConsumer<std::string, AvroValue> parallel(config,
+                                                      {.deadLetterTopic = "dead", .valueDeserializer = payments});
+    EXPECT_THROW(parallel.run({"payments"}, [&](const auto&) { parallel.stop(); }), SchemaMismatchException);
+  }
+  EXPECT_THAT(kafka.values("dead"), ElementsAre());
+  Consumer<std::string, AvroValue> consumer(config, {.valueDeserializer = payments});
+  consumer.subscribe({"payments"});
+  EXPECT_THROW((void)consumer.poll(std::chrono::minutes(1)), AtRecord<SchemaMismatchException>);
+  EXPECT_EQ(consumer.position({"payments", 0}), 0);
 }
 
 TEST_F(RegistryOutage, WakeupInterruptsALookupAndKeepsThePosition) {

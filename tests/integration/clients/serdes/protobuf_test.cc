@@ -15,7 +15,9 @@ constexpr const char* kFetchDescriptor = "GET /schemas/ids/2?format=serialized&s
 struct ProtobufSerdes : SerdesTest {
   ProtobufSerdes() {
     const std::string guid = "61626364-6566-6768-696a-6b6c6d6e6f70";
-    const Response stored = schema("// not a descriptor", R"(,"schemaType":"PROTOBUF","id":2,"guid":")" + guid + '"');
+    const Response stored =
+        schema("package shop; message Invoice {} message InvoicePage { message Title {} message Line {} }",
+               R"(,"schemaType":"PROTOBUF","id":2,"guid":")" + guid + '"');
     responses = {{"POST /subjects/money.proto/versions", status(200, R"({"id":1})")},
                  {"POST /subjects/money.proto", status(200, R"({"id":1,"version":4})")},
                  {"POST /subjects/t-value/versions", stored},
@@ -82,24 +84,34 @@ TEST_F(ProtobufSerdes, RefusesAnotherMessageOfASchemaThatHasTheExpectedOne) {
   EXPECT_EQ(read(reader, framed(3, "\4\2\2\n\3tea")).item(), "tea");
   EXPECT_EQ(read(reader, framed(3, "\4\2\4\n\3tea")).item(), "tea");  // this writer has counted the map
   EXPECT_EQ(read(reader, framed(4, "\4\2\2\n\3tea")).item(), "tea");
-  EXPECT_FAILS(read(reader, framed(3, "\4\2\0"s)), "shop.InvoicePage.Title, not shop.InvoicePage.Line.*SERIALIZATION");
+  EXPECT_FAILS(read(reader, framed(3, "\4\2\0"s)),
+               "shop.InvoicePage.Title, not shop.InvoicePage.Line.*SCHEMA_MISMATCH");
   EXPECT_FAILS(read(reader, framed(3, "\2\2")), "message shop.InvoicePage, not");
-  EXPECT_FAILS(read(reader, framed(3, "\4\2\6")), "indexes .1, 3.");
-  EXPECT_FAILS(read(reader, framed(4, "\4\2\0"s)), "indexes .1, 0.");
+  EXPECT_FAILS(read(reader, framed(3, "\4\2\6")), "no message of its schema.*SERIALIZATION_FAILED");
+  EXPECT_FAILS(read(reader, framed(4, "\4\2\0"s)), "Title, not.*SCHEMA_MISMATCH");
   EXPECT_FAILS(read(reader, framed(5, "\0"s)), "message Mail, not");
   EXPECT_FAILS(read(protobufDeserializer<shop::Invoice>(registry), framed(3, "\2\0"s)), "no failure");
   headers.add("__value_schema_id", framed(3, "\4\2\0"s));
   EXPECT_FAILS(read(reader, "\4\2\2"), "Title, not");
 }
 
-TEST_F(ProtobufSerdes, WarnsOnceAboutARenamedType) {
-  std::vector<std::string> warnings;
-  Config config;
-  config.setLogger([&](LogLevel, std::string_view text) { warnings.emplace_back(text); });
-  responses["GET /schemas/ids/3"] = schema("package shop; message Row {}", R"(,"schemaType":"PROTOBUF")");
-  const auto reader = protobufDeserializer<Line>(connect(config));
-  for (const char* topic : {"t", "t", "u"}) EXPECT_EQ(read(reader, framed(3, "\0\n\3tea"s), topic).item(), "tea");
-  EXPECT_THAT(warnings, testing::ElementsAre(testing::HasSubstr("has no message shop.InvoicePage.Line")));
+TEST_F(ProtobufSerdes, ReadsOnlyAMessageWithItsNameOrAFormerOne) {
+  const auto serve = [&](int id, const std::string& text, const std::string& more = "") {
+    responses[fmt::format("GET /schemas/ids/{}", id)] = schema(text, R"(,"schemaType":"PROTOBUF","id":1)" + more);
+  };
+  serve(3, "\xEF\xBB\xBFpackage old;\r\nmessage Row {}\r\nmessage InvoicePage { message Line {} }\r\n");
+  const std::string row = framed(3, "\0\n\3tea"s);
+  const auto reader = protobufDeserializer<Line>(registry);
+  EXPECT_EQ(read(reader, framed(3, "\4\2\0\n\3tea"s)).item(), "tea");
+  EXPECT_FAILS(read(reader, row), "old.Row, not shop.InvoicePage.Line.*SCHEMA_MISMATCH");
+  for (const char* former : {"Row", "old.Row"})
+    EXPECT_EQ(read(protobufDeserializer<Line>(registry, {"Item", former}), row).item(), "tea");
+  EXPECT_FAILS(read(protobufDeserializer<Line>(registry, {"other.Row"}), row), "SCHEMA_MISMATCH");
+
+  serve(4, "package events; message Invoice { shop.Invoice body = 1; }",
+        R"(,"references":[{"name":"i.proto","subject":"i","version":1}])");
+  responses["GET /subjects/i/versions/1?deleted=true"] = responses["GET /schemas/ids/2"];
+  EXPECT_FAILS(read(protobufDeserializer<shop::Invoice>(registry), framed(4, "\0"s)), "events.Invoice, not shop");
 }
 
 TEST_F(ProtobufSerdes, FindsItsMessageInTheLatestSchema) {
