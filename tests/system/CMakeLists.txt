@@ -166,6 +166,7 @@ klamm_test(system.tools.console_tools.klamm_tls ${tools} klamm-test-certificates
 klamm_on_kafka(system.tools.console_tools kafka ${tools})
 klamm_on_kafka(system.tools.console_tools kafka3 ${tools})
 klamm_portable_script(system.tools.console_tools tools/test_console_tools.py)
+klamm_system_test(system.tools.destructive_tools TIER quick TARGETS programs)
 klamm_system_test(system.tools.dump_log STARTS_KAFKA TIER full TARGETS programs NEEDS kafka kcat)
 klamm_test(system.tools.explore TIER full FEATURES CURL SQLITE TARGETS programs example_programs klamm-processing-peer klamm-python
            NEEDS kafka confluent franz kafkajs pytest fastapi TIMEOUT 900

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "cluster/directories.h"
@@ -63,22 +64,31 @@ std::string propertiesText(const LocalSecurity::Settings& settings) {
   return text;
 }
 
+std::map<std::filesystem::path, std::string> filesForClients(const std::filesystem::path& directory,
+                                                             const LocalSecurity& security) {
+  std::map<std::filesystem::path, std::string> files;
+  if (!security.certificate().empty()) files[certificateIn(directory)] = security.certificate();
+  if (security.users().empty())
+    files[directory / "client.properties"] = propertiesText(orThrow(security.clientSettings("")));
+  for (const auto& [user, password] : security.users())
+    files[directory / fmt::format("client-{}.properties", user)] =
+        propertiesText(orThrow(security.clientSettings(user)));
+  return files;
+}
+
 }  // namespace
 
 std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory, const ClusterLayout& layout,
                                           const Arguments& arguments) {
   const LocalSecurity security = securityFrom(arguments);
+  const auto files = filesForClients(directory, security);
+  for (const auto& [path, text] : files)
+    if (std::filesystem::exists(path))
+      throw ToolError(path.string() + " exists, and a new cluster would replace it: use another directory");
   const std::vector<ClusterNode> nodes =
       makeFiles(directory, layout, security.protocol(), propertiesText(security.nodeSettings()));
-  if (!security.certificate().empty()) writePrivateFile(certificateIn(directory), security.certificate());
-  if (security.users().empty()) {
-    writePrivateFile(directory / "client.properties", propertiesText(orThrow(security.clientSettings(""))));
-    return nodes;
-  }
-  for (const auto& [user, password] : security.users()) {
-    writePrivateFile(directory / fmt::format("client-{}.properties", user),
-                     propertiesText(orThrow(security.clientSettings(user))));
-  }
+  for (const auto& [path, text] : files) writePrivateFile(path, text);
+  if (security.users().empty()) return nodes;
   const std::string clusterId = Uuid::random(systemRandom()).toString();
   for (const ClusterNode& node : nodes) {
     std::filesystem::create_directory(node.data);

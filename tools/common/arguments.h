@@ -80,6 +80,8 @@ struct Command {
   std::span<const Verb> verbs = {};   ///< the first word is one of these
   bool helpsIfEmpty = false;          ///< prints the help if there are no arguments
   std::string_view countOption = {};  ///< the option that "-5" sets to 5
+  /// Comma-separated. With one of these, a stray word is an error, because it may have been meant to limit the action.
+  std::string_view destructiveOptions = {};
   /// Returns the exit code. Throws UsageError for a bad command line, and another exception for a failure.
   int (*run)(const Arguments& arguments) = nullptr;
   /// Replaces `run` in a command that passes its words on to another command or program.

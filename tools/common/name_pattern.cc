@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace klamm::tools {
 
 NamePattern::NamePattern(const std::string& regex) : regex_(std::make_unique<const re2::RE2>(regex, re2::RE2::Quiet)) {}
@@ -31,12 +33,21 @@ std::vector<std::string_view> NamePattern::split(std::string_view text) const {
   return items;
 }
 
-std::string topicPattern(std::string text) {
-  std::erase(text, ' ');
-  std::replace(text.begin(), text.end(), ',', '|');
-  constexpr const char* quotes = "\"'";
-  text.erase(text.find_last_not_of(quotes) + 1);
-  return text.substr(std::min(text.find_first_not_of(quotes), text.size()));
+std::vector<std::string> topicEntries(std::string_view text) {
+  constexpr const char* kQuotes = "\"' ";
+  text = text.substr(0, text.find_last_not_of(kQuotes) + 1);
+  return splitList(text.substr(std::min(text.find_first_not_of(kQuotes), text.size())));
+}
+
+std::string topicPattern(std::string_view text) {
+  const NamePattern topicName("[A-Za-z0-9._-]+");
+  std::string pattern;
+  for (std::string& entry : topicEntries(text)) {
+    if (!pattern.empty()) pattern += '|';
+    if (topicName.matches(entry)) entry = re2::RE2::QuoteMeta(entry);
+    pattern += entry;
+  }
+  return pattern;
 }
 
 }  // namespace klamm::tools

@@ -31,7 +31,9 @@ class NamePattern {
   std::unique_ptr<const re2::RE2> regex_;
 };
 
-/// Turns the value of --topic into a regular expression: "a,b" means a or b; spaces and outer quotes are dropped.
-[[nodiscard]] std::string topicPattern(std::string text);
+/// Splits the value of --topic at commas. Drops outer quotes, and the spaces around each entry.
+[[nodiscard]] std::vector<std::string> topicEntries(std::string_view text);
+/// Returns a regular expression for any of those entries. One that could be a topic's name matches only that name.
+[[nodiscard]] std::string topicPattern(std::string_view text);
 
 }  // namespace klamm::tools

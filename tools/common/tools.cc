@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/read_text.h"
+#include "base/text.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {
@@ -21,8 +22,12 @@ std::optional<Arguments> readCall(const Command& command, const Call& call) {
   }
   if (!command.verbs.empty()) checkVerb(command, arguments);
   if (command.takesWords || !command.verbs.empty()) return arguments;
-  for (const std::string& word : arguments.words())
-    say("Warning: " + arguments.quoted(word) + " does not belong to an option and is ignored.");
+  for (const std::string& word : arguments.words()) {
+    const std::string problem = arguments.quoted(word) + " does not belong to an option";
+    for (const std::string& option : splitList(command.destructiveOptions))
+      if (arguments.has(option)) throw UsageError(problem);
+    say("Warning: " + problem + " and is ignored.");
+  }
   return arguments;
 }
 

@@ -131,7 +131,7 @@ class SecurityTools:
             ("not allowed with User SCRAM Credentials", f"--user-defaults --add-config {scram}"),
             ("Cannot alter both quota and SCRAM", f"{add} {scram},producer_byte_rate=1"),
             ("Invalid entity config", f"{add} SCRAM-SHA-256=password=secret"),
-            ("Invalid entity config", f"{add} SCRAM-SHA-256=[iterations=4096, password=secret]"),
+            ("Invalid entity config", f"{add} SCRAM-SHA-256=[iterations=4096,password=secret"),
             ("Invalid credential property", f"{add} SCRAM-SHA-256=[pasword=secret]"),
             ("Iterations 1 is less than the minimum 4096", f"{add} SCRAM-SHA-256=[iterations=1,password=secret]"),
             ("Too many iterations", f"{add} SCRAM-SHA-256=[iterations=16385,password=secret]"),
@@ -140,9 +140,23 @@ class SecurityTools:
         ):
             self.rejected(reason, "configs", "--alter", *words.split())
             self.assertNotIn("secret", "".join(our_tools("configs", *self.server, "--alter", *words.split())[1:]))
-        for words in (f"--delete-config {scram}", f"--add-config-file {scram}", "--add-config a=[password=my -secret]"):
+        for words in (
+            f"--delete-config {scram}",
+            f"--add-config-file {scram}",
+            "--add-config a=[password=my -secret]",
+            "--add-config SCRAM-SHA-256=[iterations=4096, password=secret]",
+        ):
             code, *output = our_tools("configs", *self.server, "--alter", "--user", "u", *words.split())
             self.assertEqual((code, "secret" in "".join(output)), (1, False), output)
+
+    def test_only_kafkas_tool_removes_all_acls_if_an_operation_has_no_principal(self):
+        topic = ("--topic", "denied")
+        klamm("acls", *self.server, *topic, "--add", "--deny-principal", "User:ann", "--operation", "Read")
+        for tools, code, left in ((our_tools, 1, 1), (self.java, 0, 0)):
+            self.assertEqual(
+                tools("acls", *self.server, *topic, "--remove", "--force", "--operation", "Write")[0], code
+            )
+            self.shown("DENY", left, "acls", "--list --topic denied")
 
     def test_user_is_no_abbreviation_that_removes_the_acls_of_all_users(self):
         code, _, error = our_tools("acls", *self.server, "--remove", "--force", "--topic", "t", "--user", "User:bob")

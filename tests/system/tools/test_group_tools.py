@@ -72,6 +72,18 @@ class GroupToolsTest(ComparedTools):
         klamm("consumer-groups", *self.server, "--delete", "--group", group)
         self.assertNotIn(group, our_tools("groups", *self.server, "--list")[1])
 
+    def test_only_kafkas_tools_delete_more_than_they_were_asked_to(self):
+        self.topic("near-miss")
+        reset = ("--reset-offsets", "--group", "dry", "--topic", "near-miss", "--to-latest", "--execute")
+        klamm("consumer-groups", *self.server, *reset)
+        for tool, words, name in (
+            ("consumer-groups", "--delete --group dry --dry-run", "dry"),
+            ("topics", "--delete --topic near.miss", "near-miss"),
+        ):
+            for tools, remains in ((our_tools, True), (self.java, False)):
+                tools(tool, *self.server, *words.split())
+                wait_until(lambda: (name in our_tools(tool, *self.server, "--list")[1].split()) == remains, words)
+
     def test_a_migrating_group_shows_which_members_are_upgraded(self):
         self.join("mixed", ("--group-instance-id", "old"), MODERN)
         self.assertRegex(self.described("mixed"), r"(?s)UPGRADED\n.* old [^\n]* false\n")

@@ -20,6 +20,13 @@ TEST(AddedConfigs, BracketsProtectCommasAndEqualsSigns) {
     EXPECT_THROW(static_cast<void>(parseAddedConfigs(text)), UsageError) << text;
 }
 
+TEST(AddedConfigs, LoseOnlyTheirOuterBrackets) {
+  EXPECT_EQ(parseAddedConfigs("a=[p=x]y[z] , b=L://[::1]:9092,c=[[x],d=[p= x ]"),
+            (PropertyMap{{"a", "p=x]y[z"}, {"b", "L://[::1]:9092"}, {"c", "[x"}, {"d", "p= x "}}));
+  for (const char* text : {"a=[x]y", "a=[p=x],y]", "a=["})
+    EXPECT_THROW(static_cast<void>(parseAddedConfigs(text)), UsageError) << text;
+}
+
 TEST(ConfigEntity, DistinguishesOneBrokerTheDefaultsAndAllBrokers) {
   EXPECT_EQ(describedEntity({"--broker", "1"}).name, "1");
   EXPECT_EQ(describedEntity({"--broker-defaults"}).name, "");

@@ -126,7 +126,14 @@ TEST(Csv, FieldsRoundTrip) {
   const std::vector<std::string> fields = {"x,y", "a\"b", "two\nlines", "", "plain"};
   std::string line;
   for (const std::string& field : fields) line.append(line.empty() ? "" : ",").append(csvField(field));
-  EXPECT_EQ(parseCsv(line + "\r\nlast"), (std::vector<std::vector<std::string>>{fields, {"last"}}));
+  line += "\r\n\r\nlast";
+  CsvReader reader(line);
+  EXPECT_EQ(reader.next().value().fields, fields);
+  const CsvRow last = reader.next().value();
+  EXPECT_EQ(last.line, 4U);
+  EXPECT_EQ(last.fields, std::vector<std::string>{"last"});
+  EXPECT_FALSE(reader.next());
+  EXPECT_EQ(CsvReader("a;b,t,0").next().value().fields.front(), "a;b");
 }
 
 TEST(ParseTopicPartitions, AcceptsATopicWithAnOptionalPartitionList) {

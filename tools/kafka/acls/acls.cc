@@ -73,11 +73,18 @@ void checkAclOptions(const Arguments& arguments) {
     throw UsageError(
         "With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option "
         "should be specified.");
+  // Kafka's tool ignores the following options, and so adds or removes more than they say.
   for (const std::string side : {"allow", "deny"})
     if (has(side + "-host") && !has(side + "-principal"))
-      say(fmt::format("Warning: --{0}-host has no effect without --{0}-principal.", side));
-  if (has("operation") && !has("allow-principal") && !has("deny-principal"))
-    say("Warning: --operation has no effect without --allow-principal or --deny-principal.");
+      throw UsageError(fmt::format("--{0}-host needs --{0}-principal", side));
+  if (has("remove") && !has("allow-principal") && !has("deny-principal"))
+    for (const std::string_view option : {"operation", "producer", "consumer"})
+      if (has(option))
+        throw UsageError(fmt::format(
+            "--remove with --{0} needs a principal, as in --allow-principal User:NAME. To remove all ACLs of the "
+            "resource, omit --{0}",
+            option));
+  if (has("list") && has("operation")) say("Warning: --operation has no effect with --list.");
 }
 
 std::string patternText(const ResourcePattern& pattern) {
@@ -180,6 +187,7 @@ extern const Command kAclsCommand = {
         "audit\n",
     .options = kAclsOptions,
     .retired = kRetiredAclsOptions,
+    .destructiveOptions = "add,remove",
     .run = runAcls};
 
 }  // namespace klamm::tools

@@ -9,18 +9,25 @@
 namespace klamm::tools {
 namespace {
 
-/// Splits at each separator that is not in brackets.
-std::vector<std::string_view> splitOutsideBrackets(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  std::size_t begin = 0;
-  for (std::size_t at = text.find(separator); at != std::string_view::npos; at = text.find(separator, at + 1)) {
-    const std::size_t bracket = text.find_first_of("[]", at);
-    if (bracket != std::string_view::npos && text[bracket] == ']') continue;
-    parts.push_back(text.substr(begin, at - begin));
-    begin = at + 1;
+/// The entry may hold a password, so the message cannot quote it.
+UsageError invalidEntry() {
+  return UsageError(
+      "Invalid entity config: each entry must be key=value, or key=[value] if the value has commas or equals signs");
+}
+
+/// Removes a value and the comma after it from `text`. A value in brackets ends at the first "]" that ends an entry.
+std::string_view takeValue(std::string_view& text) {
+  const bool hasBrackets = trimmed(text).starts_with('[');
+  for (std::size_t end = 0; end <= text.size(); ++end) {
+    if (end < text.size() && text[end] != ',') continue;
+    const std::string_view value = trimmed(text.substr(0, end));
+    if (hasBrackets && !value.ends_with(']')) continue;
+    text.remove_prefix(std::min(end + 1, text.size()));
+    if (hasBrackets) return value.substr(1, value.size() - 2);
+    if (value.find('=') == std::string_view::npos) return value;
+    break;
   }
-  parts.push_back(text.substr(begin));
-  return parts;
+  throw invalidEntry();
 }
 
 bool isKeyCharacter(unsigned char c) { return std::isalnum(c) != 0 || c == '.' || c == '_' || c == '-' || c == '$'; }
@@ -30,7 +37,11 @@ PropertyMap addedConfigsOf(const Arguments& arguments) {
     throw UsageError("Only one of --add-config or --add-config-file must be specified");
   if (arguments.textOr("add-config-file", "").find("password=") != std::string::npos)
     throw UsageError("--add-config-file takes the name of a file; use --add-config for a value");
-  if (const auto path = arguments.text("add-config-file")) return readPropertiesFile(*path);
+  if (const auto path = arguments.text("add-config-file")) {
+    PropertyMap configs = readPropertiesFile(*path);
+    if (configs.empty() && !arguments.has("delete-config")) throw UsageError(*path + " has no settings");
+    return configs;
+  }
   if (const auto text = arguments.text("add-config")) return parseAddedConfigs(*text);
   return {};
 }
@@ -40,16 +51,13 @@ PropertyMap addedConfigsOf(const Arguments& arguments) {
 PropertyMap parseAddedConfigs(std::string_view text) {
   while (text.ends_with(',')) text.remove_suffix(1);
   PropertyMap configs;
-  for (const std::string_view entry : splitOutsideBrackets(text, ',')) {
-    const auto parts = splitOutsideBrackets(entry, '=');
-    if (parts.size() != 2)  // the entry may hold a password, so the message cannot quote it
-      throw UsageError(
-          "Invalid entity config: each entry must be key=value, or key=[value] if the value has commas or equals "
-          "signs");
-    std::string value(parts[1]);
-    std::erase_if(value, [](char c) { return c == '[' || c == ']'; });
-    configs[std::string(trimmed(parts[0]))] = trimmed(value);
-  }
+  do {
+    const std::size_t equals = text.find_first_of("=,[]");
+    if (equals == std::string_view::npos || text[equals] != '=') throw invalidEntry();
+    const std::string key(trimmed(text.substr(0, equals)));
+    text.remove_prefix(equals + 1);
+    configs[key] = takeValue(text);
+  } while (!text.empty());
   return configs;
 }
 

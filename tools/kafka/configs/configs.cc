@@ -180,6 +180,7 @@ extern const Command kConfigsCommand = {
         "producer_byte_rate=1000000\n",
     .options = kConfigsOptions,
     .retired = kRetiredConfigsOptions,
+    .destructiveOptions = "alter",
     .run = runConfigs};
 
 }  // namespace klamm::tools

@@ -235,6 +235,7 @@ extern const Command kConsumerGroupsCommand = {
         "--to-earliest --execute\n",
     .options = kConsumerGroupsOptions,
     .retired = kConsumerGroupsRetired,
+    .destructiveOptions = "delete,delete-offsets,reset-offsets",
     .run = runConsumerGroups};
 
 }  // namespace klamm::tools

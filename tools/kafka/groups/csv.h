@@ -1,6 +1,8 @@
 #pragma once
 // Comma-separated values as Kafka's tools write and read them.
 
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,7 +13,30 @@ namespace klamm::tools {
 /// in ASCII.
 [[nodiscard]] std::string csvField(std::string_view text);
 
-/// Splits text into lines, and each line into fields. Quoted fields may hold commas, line breaks and doubled quotes.
-[[nodiscard]] std::vector<std::vector<std::string>> parseCsv(std::string_view text);
+/// Threading: value type.
+struct CsvRow {
+  std::size_t line = 0;                  ///< where it starts
+  std::vector<std::string> fields = {};  ///< without the empty ones at its end
+  bool hasOpenQuote = false;
+};
+
+/// Reads rows as spreadsheets save them. Quoted fields may hold separators, line breaks and doubled quotes. Other
+/// fields lose their outer spaces. The first row shows whether commas, semicolons or tabs separate them.
+/// Threading: one thread.
+class CsvReader {
+ public:
+  explicit CsvReader(std::string_view text);
+
+  /// Returns the next row that is not empty, or nullopt at the end.
+  [[nodiscard]] std::optional<CsvRow> next();
+
+ private:
+  /// Returns false after the last field of a row.
+  bool readField(CsvRow& row);
+
+  std::string_view rest_;
+  char separator_ = ',';
+  std::size_t line_ = 1;
+};
 
 }  // namespace klamm::tools

@@ -9,6 +9,7 @@
 #include "common/client_config.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
+#include "kafka/groups/reset.h"
 
 namespace klamm::tools {
 namespace {
@@ -47,6 +48,12 @@ void checkGroupOptions(const Arguments& arguments, std::span<const std::string_v
   arguments.rejectTogether("topic", {"list", "describe"});
   for (const std::string_view option : {"members", "offsets", "verbose"})
     arguments.rejectTogether(option, {"list", "delete", "reset-offsets", "delete-offsets"});
+  for (const std::string_view option : {"state", "type"})
+    arguments.rejectTogether(option, {"delete", "reset-offsets", "delete-offsets"});
+  for (const std::string_view option : {"dry-run", "export"})
+    arguments.rejectTogether(option, {"delete", "delete-offsets"});
+  for (const std::string_view option : kResetScenarios) arguments.rejectTogether(option, {"delete", "delete-offsets"});
+  arguments.rejectTogether("all-topics", {"topic"});
   if (arguments.has("delete") && !arguments.has("group") && !arguments.has("all-groups"))
     throw UsageError("Option [delete] takes one of these options: [group], [all-groups]");
   if (arguments.has("delete-offsets") && (!arguments.has("group") || !arguments.has("topic")))

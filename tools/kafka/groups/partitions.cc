@@ -14,6 +14,7 @@ FoundPartitions findPartitions(Admin& admin, const TopicPartitions& partitions, 
       for (const TopicPartitionInfo& info : topic.get().partitions)
         hasLeader[{name, info.partition}] = info.leader && !info.leader->isEmpty();
     } catch (const UnknownTopicOrPartitionException&) {
+    } catch (const InvalidTopicException&) {  // it cannot exist either, and this error would not name it
     } catch (const TopicAuthorizationException&) {
       hidden.insert(name);
     }

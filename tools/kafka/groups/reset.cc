@@ -10,20 +10,17 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "common/client_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/groups/csv.h"
 #include "kafka/groups/partitions.h"
+#include "kafka/groups/reset_file.h"
 #include "kafka/groups/tables.h"
 
 namespace klamm::tools {
 namespace {
 
-constexpr std::string_view kScenarios[] = {"shift-by",  "to-offset",   "to-earliest", "to-current",
-                                           "to-latest", "by-duration", "to-datetime", "from-file"};
-
 using Offsets = std::map<TopicPartition, std::int64_t>;
-using ResetPlan = std::map<std::string, Offsets>;  // by group
 
 std::map<TopicPartition, ListedOffset> listOffsetsAt(Admin& admin, const TopicPartitions& partitions, OffsetSpec spec) {
   std::map<TopicPartition, OffsetSpec> wanted;
@@ -46,9 +43,14 @@ TopicPartitions partitionsInScope(Admin& admin, const Arguments& arguments, cons
     if (numbers.empty()) whole.push_back(topic);
     for (const std::int32_t number : numbers) partitions.push_back({topic, number});
   }
-  if (!whole.empty())
-    for (const auto& [name, topic] : admin.describeTopics(whole).values)
+  if (whole.empty()) return partitions;
+  for (const auto& [name, topic] : admin.describeTopics(whole).values) {
+    try {
       for (const auto& partition : topic.get().partitions) partitions.push_back({name, partition.partition});
+    } catch (const KafkaException& error) {
+      throwError({error.error().code(), fmt::format("topic '{}': {}", name, reasonOf(error))});
+    }
+  }
   return partitions;
 }
 
@@ -158,29 +160,6 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
   return offsets;
 }
 
-/// Reads lines of "topic,partition,offset" or, for several groups, "group,topic,partition,offset".
-ResetPlan readPlan(const std::string& path, const std::vector<std::string>& groups) {
-  ResetPlan plan;
-  int number = 0;
-  for (const std::vector<std::string>& fields : parseCsv(readTextFile(path))) {
-    ++number;
-    if (fields.size() == 1 && fields.front().empty()) continue;
-    const bool hasGroup = fields.size() == 4;
-    std::optional<std::int32_t> partition;
-    std::optional<std::int64_t> offset;
-    if (hasGroup || (fields.size() == 3 && groups.size() == 1)) {
-      partition = parseDecimal<std::int32_t>(fields[fields.size() - 2]);
-      offset = parseDecimal<std::int64_t>(fields.back());
-    }
-    if (!partition || !offset)
-      throw UsageError(fmt::format("{}:{}: a line should be topic,partition,offset", path, number));
-    const std::string& group = hasGroup ? fields.front() : groups.front();
-    const std::string& topic = fields[fields.size() - 3];
-    plan[group][{topic, *partition}] = *offset;
-  }
-  return plan;
-}
-
 /// Prints the plan in the format of --from-file. If `includesGroup` is set, each line starts with its group.
 void exportPlan(const ResetPlan& plan, bool includesGroup) {
   std::string text;
@@ -210,7 +189,7 @@ void checkResetOptions(const Arguments& arguments) {
     throw UsageError("Option \"[reset-offsets]\" only accepts one of [execute] and [dry-run]");
   if (!arguments.has("group") && !arguments.has("all-groups"))
     throw UsageError("Option [reset-offsets] takes one of these options: [group], [all-groups]");
-  const auto chosen = arguments.countOf(kScenarios);
+  const auto chosen = arguments.countOf(kResetScenarios);
   if (chosen == 0)
     throw UsageError(
         "Option '[reset-offsets]' requires one of the following scenarios: [[shift-by], [to-offset], [to-earliest], "
@@ -230,16 +209,16 @@ void checkShareResetOptions(const Arguments& arguments) {
     throw UsageError("Option [reset-offsets] takes exactly one of these options: [dry-run], [execute]");
   if (arguments.countOf(kScopes) != 1)
     throw UsageError("Option [reset-offsets] takes exactly one of these options: [all-topics], [from-file], [topic]");
-  if (arguments.countOf(kScenarios) != 1)
+  if (arguments.countOf(kResetScenarios) != 1)
     throw UsageError(
         "Option [reset-offsets] takes exactly one of these options: [from-file], [to-current], [to-datetime], "
         "[to-earliest], [to-latest], [to-offset]");
 }
 
 Offsets planForShareGroup(Admin& admin, const Arguments& arguments, const std::string& group) {
-  if (const auto path = arguments.text("from-file")) {
-    Offsets offsets = readPlan(*path, {group})[group];
-    if (!offsets.empty()) keepWithinLog(admin, offsets);
+  if (arguments.has("from-file")) {
+    Offsets offsets = readResetFile(arguments, {group}).at(group);
+    keepWithinLog(admin, offsets);
     return offsets;
   }
   ShareGroupOffsets known;
@@ -264,7 +243,7 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
   if (arguments.has("all-groups"))
     for (const GroupListing& group : admin.listConsumerGroups().get()) groups.push_back(group.groupId);
   ResetPlan fromFile;
-  if (const auto path = arguments.text("from-file")) fromFile = readPlan(*path, groups);
+  if (arguments.has("from-file")) fromFile = readResetFile(arguments, groups);
   ResetPlan plan;
   bool succeeded = true;
   for (const auto& [group, description] : admin.describeConsumerGroups(groups).values) {
@@ -287,12 +266,14 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
                           ? fromFile[group]
                           : planFor(admin, arguments, partitionsInScope(admin, arguments, committed), committed);
     if (arguments.has("from-file") && !offsets.empty()) keepWithinLog(admin, offsets);
-    if (arguments.has("execute")) {
-      OffsetMap changes;
-      for (const auto& [partition, offset] : offsets) changes[partition] = {.offset = offset};
-      if (!changes.empty()) admin.alterConsumerGroupOffsets(group, std::move(changes)).all.get();
-    }
     plan[group] = std::move(offsets);
+  }
+  // Only now, so that a mistake in the plan of one group changes no other.
+  for (const auto& [group, offsets] : plan) {
+    OffsetMap changes;
+    for (const auto& [partition, offset] : offsets) changes[partition] = {.offset = offset};
+    if (arguments.has("execute") && !changes.empty())
+      admin.alterConsumerGroupOffsets(group, std::move(changes)).all.get();
   }
   if (arguments.has("export"))
     exportPlan(plan, arguments.all("group").size() != 1);

@@ -7,6 +7,10 @@
 
 namespace klamm::tools {
 
+/// The options that say where to reset to.
+inline constexpr std::string_view kResetScenarios[] = {"shift-by",  "to-offset",   "to-earliest", "to-current",
+                                                       "to-latest", "by-duration", "to-datetime", "from-file"};
+
 /// Plans and prints new offsets for the given groups, and applies them with --execute. Returns false if a group could
 /// not be reset.
 bool resetOffsets(Admin& admin, const Arguments& arguments);

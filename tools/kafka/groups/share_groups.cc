@@ -136,9 +136,6 @@ class ShareGroupsTool {
 int runShareGroups(const Arguments& arguments) {
   checkGroupOptions(arguments, kShareGroupsActions);
   arguments.rejectTogether("delete", {"all-topics"});
-  for (const std::string_view option : {"state", "dry-run"})
-    arguments.rejectTogether(option, {"delete", "delete-offsets"});
-  arguments.rejectTogether("state", {"reset-offsets"});
   ShareGroupsTool tool(arguments);
   try {
     return tool.run() ? 0 : 1;
@@ -160,6 +157,7 @@ extern const Command kShareGroupsCommand = {
         "  klamm share-groups --bootstrap-server localhost:9092 --reset-offsets --group workers --topic jobs \\\n"
         "      --to-earliest --execute\n",
     .options = kShareGroupsOptions,
+    .destructiveOptions = "delete,delete-offsets,reset-offsets",
     .run = runShareGroups};
 
 }  // namespace klamm::tools

@@ -5,9 +5,11 @@
 
 #include "common/client_config.h"
 #include "common/java_text.h"
+#include "common/lists.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
+#include "kafka/groups/partitions.h"
 #include "kafka/replicas/json.h"
 
 namespace klamm::tools {
@@ -24,13 +26,19 @@ constexpr Option kDeleteRecordsOptions[] = {
 };
 
 int runDeleteRecords(const Arguments& arguments) {
-  const auto partitions = parseOffsetsJson(readTextFile(arguments.required("offset-json-file")));
+  auto partitions = readJsonFile(arguments.required("offset-json-file"), parseOffsetsJson);
   Admin admin(adminConfig(arguments, "klamm-delete-records"));
+  // The call would wait for a missing partition until its timeout.
+  const FoundPartitions found = findPartitions(admin, keyList(partitions), std::nullopt);
+  std::size_t failures = std::erase_if(partitions, [&](const auto& entry) {
+    if (found.existing.contains(entry.first)) return false;
+    reportError(fmt::format("partition {} does not exist", printable(entry.first.toString())));
+    return true;
+  });
   print("Executing records delete operation\n");
   const auto results = admin.deleteRecords(partitions);
   results.all.wait();
   print("Records delete operation completed:\n");
-  int failures = 0;
   for (const auto& [partition, result] : results.values) {
     try {
       print(fmt::format("partition: {}\tlow_watermark: {}\n", partition.toString(), result.get().lowWatermark));
@@ -52,6 +60,7 @@ extern const Command kDeleteRecordsCommand = {
     .examples = R"(  echo '{"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]}' > offsets.json)"
                 "\n  klamm delete-records --bootstrap-server localhost:9092 --offset-json-file offsets.json\n",
     .options = kDeleteRecordsOptions,
+    .destructiveOptions = "offset-json-file",
     .run = runDeleteRecords};
 
 }  // namespace klamm::tools

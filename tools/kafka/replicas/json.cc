@@ -20,7 +20,7 @@ constexpr const char* kAnyLogDir = "any";
 void require(bool holds, const char* expected, const Json& value) {
   if (!holds)
     throw ToolError(
-        fmt::format("Expected {}, received {}", expected, value.is_primitive() ? value.dump() : value.type_name()));
+        fmt::format("Expected {}, received {}", expected, value.is_number() ? value.dump() : value.type_name()));
 }
 
 std::int32_t integerOf(const Json& value) {
@@ -55,6 +55,19 @@ std::vector<Item> listOf(const Json& array, Item (*convert)(const Json&)) {
   return items;
 }
 
+/// Calls `read` for each entry of a file's list, and says which one fails.
+template <class Read>
+void forEachEntry(const Json& array, Read read) {
+  require(array.is_array(), "a JSON array", array);
+  for (std::size_t i = 0; i < array.size(); ++i) {
+    try {
+      read(array[i]);
+    } catch (const ToolError& error) {
+      throw ToolError(fmt::format("entry {}: {}", i + 1, error.what()));
+    }
+  }
+}
+
 std::string topicOf(const Json& entry) { return stringOf(field(entry, "topic")); }
 
 TopicPartition partitionOf(const Json& entry) {
@@ -62,23 +75,47 @@ TopicPartition partitionOf(const Json& entry) {
   return {topicOf(entry), index};
 }
 
+TopicPartitions partitionsIn(const Json& entries) {
+  TopicPartitions partitions;
+  forEachEntry(entries, [&](const Json& entry) { partitions.push_back(partitionOf(entry)); });
+  return partitions;
+}
+
+/// Throws for a key that an object has twice. The parser would silently keep the last value.
+void rejectRepeatedKeys(const std::string& text) {
+  using Event = Json::parse_event_t;
+  std::vector<std::set<std::string>> keys;  // of each open object
+  const Json discarded = Json::parse(text, [&keys](int, Event event, const Json& value) {
+    if (event == Event::object_start) keys.emplace_back();
+    if (event == Event::object_end) keys.pop_back();
+    if (event == Event::key && !keys.back().insert(value.get<std::string>()).second)
+      throw ToolError(fmt::format("An object has the field {} twice", value.dump()));
+    return event != Event::object_end;  // with a callback, keeping the objects of an array takes quadratic time
+  });
+}
+
 Json parseObject(const std::string& text) {
   try {
+    rejectRepeatedKeys(text);
     Json root = Json::parse(text);
     require(root.is_object(), "a JSON object", root);
     return root;
   } catch (const Json::exception& error) {
-    const std::string_view reason = error.what();  // "[json.exception.parse_error.101] parse error at ..."
+    std::string_view reason = error.what();  // "[json.exception.parse_error.101] parse error at ...; last read: ..."
+    reason = reason.substr(0, reason.find("; last read"));
     throw ToolError(fmt::format("The input string is not a valid JSON: {}", reason.substr(reason.find(' ') + 1)));
   }
 }
 
-/// Returns the named list from a version 1 file, or an empty list if it is missing.
+/// Returns the named list from a version 1 file.
 Json parseVersioned(const std::string& text, const char* list) {
   Json root = parseObject(text);
-  const std::int32_t version = root.contains("version") ? integerOf(root["version"]) : 1;
-  if (version != 1) throw ToolError(fmt::format("Not supported version field value {}", version));
-  return root.contains(list) ? std::move(root[list]) : Json::array();
+  if (root.contains("version") && root["version"] != 1) {
+    require(root["version"].is_number(), "a number as the version", root["version"]);
+    throw ToolError("Not supported version field value " + root["version"].dump());
+  }
+  if (!root.contains(list)) throw ToolError(fmt::format("Missing {} field", list));
+  return std::move(root[list]);
 }
 
 void addEntry(ReassignmentPlan& plan, const Json& entry) {
@@ -111,14 +148,15 @@ std::string logDirJson(const std::string& path, const LogDirDescription& logDir,
 TopicPartitions parseElectionJson(const std::string& text) {
   const Json root = parseObject(text);
   if (!root.contains("partitions")) throw ToolError("Replica election data is missing \"partitions\" field");
-  TopicPartitions partitions = listOf(root["partitions"], partitionOf);
+  TopicPartitions partitions = partitionsIn(root["partitions"]);
   if (const auto repeated = duplicatesIn(partitions); !repeated.empty())
     throw ToolError("Replica election data contains duplicate partitions: [" + joinList(repeated, ", ") + "]");
   return partitions;
 }
 
 std::vector<std::string> parseTopicsJson(const std::string& text) {
-  auto topics = listOf(parseVersioned(text, "topics"), topicOf);
+  std::vector<std::string> topics;
+  forEachEntry(parseVersioned(text, "topics"), [&](const Json& entry) { topics.push_back(topicOf(entry)); });
   if (const auto repeated = duplicatesIn(topics); !repeated.empty())
     throw ToolError("List of topics to reassign contains duplicate entries: [" + joinList(repeated, ", ") + "]");
   return topics;
@@ -126,10 +164,10 @@ std::vector<std::string> parseTopicsJson(const std::string& text) {
 
 ReassignmentPlan parsePlanJson(const std::string& text) {
   const Json entries = parseVersioned(text, "partitions");
-  if (const auto repeated = duplicatesIn(listOf(entries, partitionOf)); !repeated.empty())
+  if (const auto repeated = duplicatesIn(partitionsIn(entries)); !repeated.empty())
     throw ToolError("Partition reassignment contains duplicate topic partitions: " + joinList(repeated));
   ReassignmentPlan plan;
-  for (const Json& entry : entries) addEntry(plan, entry);
+  forEachEntry(entries, [&](const Json& entry) { addEntry(plan, entry); });
   return plan;
 }
 
@@ -150,11 +188,10 @@ std::string planJson(const ReassignmentPlan& plan) {
 
 std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text) {
   const Json entries = parseVersioned(text, "partitions");
-  if (entries.empty() && !parseObject(text).contains("partitions")) throw ToolError("Missing partitions field");
-  if (const auto repeated = duplicatesIn(listOf(entries, partitionOf)); !repeated.empty())
+  if (const auto repeated = duplicatesIn(partitionsIn(entries)); !repeated.empty())
     throw ToolError("Offset json file contains duplicate topic partitions: " + joinList(repeated));
   std::map<TopicPartition, RecordsToDelete> offsets;
-  for (const Json& entry : entries) offsets[partitionOf(entry)] = {offsetOf(field(entry, "offset"))};
+  forEachEntry(entries, [&](const Json& entry) { offsets[partitionOf(entry)] = {offsetOf(field(entry, "offset"))}; });
   return offsets;
 }
 

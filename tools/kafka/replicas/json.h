@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/tools.h"
 #include "kafka/replicas/plan.h"
 
 namespace klamm::tools {
@@ -21,6 +22,17 @@ namespace klamm::tools {
 [[nodiscard]] std::string planJson(const ReassignmentPlan& plan);
 /// {"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 5}]}
 [[nodiscard]] std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text);
+
+/// Applies one of these parsers to a file, and names the file in its errors.
+template <class Parsed>
+[[nodiscard]] Parsed readJsonFile(const std::string& path, Parsed (*parse)(const std::string&)) {
+  const std::string text = readTextFile(path);
+  try {
+    return parse(text);
+  } catch (const ToolError& error) {
+    throw ToolError(path + ": " + error.what());
+  }
+}
 
 using LogDirsByBroker = std::map<std::int32_t, std::map<std::string, LogDirDescription>>;
 /// Lists the replicas of `topics`, or all replicas if it is empty.

@@ -50,7 +50,7 @@ ElectionType parseType(const std::string& text) {
 }
 
 std::optional<TopicPartitions> partitionsToElect(const Arguments& arguments) {
-  if (const auto path = arguments.text("path-to-json-file")) return parseElectionJson(readTextFile(*path));
+  if (const auto path = arguments.text("path-to-json-file")) return readJsonFile(*path, parseElectionJson);
   if (const auto index = arguments.int32("partition")) return TopicPartitions{{arguments.required("topic"), *index}};
   return std::nullopt;
 }
@@ -107,6 +107,7 @@ extern const Command kLeaderElectionCommand = {
         "  klamm leader-election --bootstrap-server localhost:9092 --election-type unclean --topic orders --partition "
         "0\n",
     .options = kLeaderElectionOptions,
+    .destructiveOptions = "election-type",
     .run = runLeaderElection};
 
 }  // namespace klamm::tools

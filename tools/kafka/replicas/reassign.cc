@@ -21,7 +21,7 @@ using Targets = std::map<TopicPartition, std::optional<NewPartitionReassignment>
 constexpr Millis kLogDirRetryInterval{100};
 
 ReassignmentPlan planOf(const Arguments& arguments) {
-  return parsePlanJson(readTextFile(arguments.required("reassignment-json-file")));
+  return readJsonFile(arguments.required("reassignment-json-file"), parsePlanJson);
 }
 
 Millis timeoutOf(const Arguments& arguments) { return Millis(arguments.int64("timeout").value_or(10'000)); }
@@ -48,6 +48,8 @@ Assignment assignmentOf(Admin& admin, const std::set<std::string>& topics, IfMis
       for (const auto& info : topic.get().partitions) assignment[{name, info.partition}] = nodeIds(info.replicas);
     } catch (const UnknownTopicOrPartitionException&) {
       if (ifMissing == IfMissing::Fail) throw ToolError("Topic " + name + " not found.");
+    } catch (const InvalidTopicException&) {
+      throw ToolError("'" + printable(name) + "' is not a valid topic name.");
     }
   }
   return assignment;
@@ -219,7 +221,7 @@ void generateReassignment(Admin& admin, const Arguments& arguments) {
   const auto ids = idsOf(arguments, "broker-list", "broker");
   if (const auto repeated = duplicatesIn(ids); !repeated.empty())
     throw ToolError("Broker list contains duplicate entries: [" + joinList(repeated, ", ") + "]");
-  const auto topics = parseTopicsJson(readTextFile(arguments.required("topics-to-move-json-file")));
+  const auto topics = readJsonFile(arguments.required("topics-to-move-json-file"), parseTopicsJson);
   const Assignment current = assignmentOf(admin, {topics.begin(), topics.end()}, IfMissing::Fail);
   std::vector<Node> brokers = admin.describeCluster().get().nodes;
   std::erase_if(brokers, [&](const Node& node) { return std::find(ids.begin(), ids.end(), node.id) == ids.end(); });
@@ -282,7 +284,12 @@ void cancelReassignment(Admin& admin, const Arguments& arguments) {
       origins[replica] = *info.currentLogDir;
   if (origins.empty()) print("None of the specified partition moves are active.");  // Kafka prints no newline either
   startLogDirMoves(admin, origins, timeout);
-  if (!arguments.has("preserve-throttles")) clearThrottles(admin, plan.replicas);
+  if (arguments.has("preserve-throttles")) return;
+  const auto isOutsidePlan = [&](const auto& move) { return !plan.replicas.contains(move.first); };
+  if (std::ranges::any_of(admin.listPartitionReassignments().get(), isOutsidePlan))
+    say("The throttles stay, because other partitions are moving. Once those are done, --verify removes them.");
+  else
+    clearThrottles(admin, plan.replicas);
 }
 
 void listReassignments(Admin& admin, const Arguments&) {

@@ -18,7 +18,8 @@ constexpr Option kReassignPartitionsOptions[] = {
     {"generate", Takes::Nothing, "", "Propose a plan that spreads topics over brokers. Changes nothing."},
     {"execute", Takes::Nothing, "", "Start the moves of a plan, and print the plan that undoes them."},
     {"verify", Takes::Nothing, "", "Show the progress of a plan. Remove the throttles once nothing is moving."},
-    {"cancel", Takes::Nothing, "", "Stop the unfinished moves of a plan and remove the throttles."},
+    {"cancel", Takes::Nothing, "",
+     "Stop the unfinished moves of a plan. Remove the throttles if nothing else is moving."},
     {"list", Takes::Nothing, "", "List the partitions that are moving."},
     {"topics-to-move-json-file", Takes::Value, "FILE",
      R"(The topics for --generate. Example: {"topics": [{"topic": "orders"}]})"},
@@ -91,6 +92,7 @@ extern const Command kReassignPartitionsCommand = {
         "  klamm reassign-partitions --bootstrap-server localhost:9092 --verify --reassignment-json-file plan.json\n"
         "  klamm reassign-partitions --bootstrap-server localhost:9092 --list\n",
     .options = kReassignPartitionsOptions,
+    .destructiveOptions = "execute,verify,cancel",
     .run = runReassignPartitions};
 
 }  // namespace klamm::tools

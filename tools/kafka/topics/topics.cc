@@ -26,7 +26,8 @@ constexpr Option kTopicsOptions[] = {
     {"alter", Takes::Nothing, "", "Change the number of partitions."},
     {"delete", Takes::Nothing, "", "Delete topics."},
     {"topic", Takes::Value, "TOPIC",
-     "The topic. Except for --create: a regular expression, or several separated by commas."},
+     "The topic. Except for --create, also a regular expression, or a list with commas. In a plain name, a dot stands "
+     "for itself."},
     {"topic-id", Takes::Value, "ID", "The id of the topic to describe."},
     {"partitions", Takes::Value, "N", "Number of partitions (default: the broker's num.partitions)."},
     {"replication-factor", Takes::Value, "N", "Number of replicas per partition (default: set by the broker)."},
@@ -86,6 +87,7 @@ void checkTopicsOptions(const Arguments& arguments) {
   only("if-not-exists", {"create"});
   only("if-exists", {"alter", "delete", "describe"});
   only("exclude-internal", {"list", "describe"});
+  arguments.rejectTogether("delete-config", {"delete"});
   only("topic-id", {"describe"});
   only("topics-with-overrides", {"describe"});
   for (const std::string_view filter :
@@ -139,8 +141,15 @@ std::vector<std::string> matchingTopics(Admin& admin, const Arguments& arguments
   const NamePattern regex(topicPattern(pattern.value_or(".*")));
   if (!regex.error().empty()) throw topicError(fmt::format("{} is an invalid regex: {}", *pattern, regex.error()));
   std::vector<std::string> names;
-  for (const auto& [name, listing] : admin.listTopics({.listInternal = !arguments.has("exclude-internal")}).get())
-    if (regex.matches(name)) names.push_back(name);
+  const std::vector<std::string> entries = topicEntries(pattern.value_or(""));
+  const bool changesThem = arguments.has("delete") || arguments.has("alter");
+  for (const auto& [name, listing] : admin.listTopics({.listInternal = !arguments.has("exclude-internal")}).get()) {
+    if (!regex.matches(name)) continue;
+    if (changesThem && listing.isInternal && std::ranges::count(entries, name) == 0)
+      say(fmt::format("The internal topic {} stays as it is, because only a pattern names it.", name));
+    else
+      names.push_back(name);
+  }
   if (names.empty() && pattern && !arguments.has("list") && !arguments.has("if-exists"))
     throw topicError("Topic '" + *pattern + "' does not exist as expected");
   return names;
@@ -231,6 +240,7 @@ extern const Command kTopicsCommand = {
         "  klamm topics --bootstrap-server localhost:9092 --list --exclude-internal\n",
     .options = kTopicsOptions,
     .retired = kTopicsRetired,
+    .destructiveOptions = "alter,delete",
     .run = runTopics};
 
 }  // namespace klamm::tools

@@ -129,6 +129,7 @@ void printProducers(Admin& admin, const Arguments& arguments) {
 
 AbortTransactionSpec transactionToAbort(Admin& admin, const Arguments& arguments) {
   const TopicPartition partition = requiredPartition(arguments);
+  arguments.rejectTogether("start-offset", {"producer-id", "producer-epoch", "coordinator-epoch"});
   if (const auto start = arguments.int64("start-offset")) {
     for (const ProducerState& producer : producersOf(admin, partition, std::nullopt)) {
       if (producer.currentTransactionStartOffset == start)
