@@ -4,15 +4,18 @@
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
 #include <future>
-#include <limits>
-#include <set>
+#include <memory>
 #include <utility>
 
-#include "common/client_config.h"
 #include "common/java_text.h"
 #include "common/terminal.h"
+#include "inspect/record_filter.h"
 #include "processing/error_headers.h"
+#include "quick/redrive_progress.h"
+#include "quick/redrive_settings.h"
+#include "schemas/decoder.h"
 
 namespace klamm::tools {
 namespace {
@@ -21,53 +24,48 @@ constexpr Option kRedriveOptions[] = {
     kBootstrapServer,
     {"command-config", Takes::Value, "FILE", "A .properties file with consumer and producer settings."},
     {"topic", Takes::Value, "NAME", "The dead-letter topic. Required."},
+    {"origin", Takes::Value, "NAME", "Return the records that came from this topic to it. May be repeated."},
     {"to", Takes::Value, "NAME",
-     "Send all records to this topic, such as one group's retry topic. Default: the topic that each came from."},
+     "Send the records to this topic instead, such as one group's retry topic. Without --origin, send those of any "
+     "origin."},
+    {"from-beginning", Takes::Nothing, "",
+     "Start at the first record. Without stored progress, a run needs this, --since or --offset, and then repeats what "
+     "was sent from there before the progress expired."},
+    {"since", Takes::Value, "TIME", "Only records of this age (10m, 7d) or time (2026-03-01T12:00:00Z), or newer."},
+    {"until", Takes::Value, "TIME", "Only records before this time. Takes the same forms as --since."},
+    {"offset", Takes::Value, "OFFSET", "Start at this offset of each partition.", 'o'},
+    {"partition", Takes::Value, "NUMBER", "Only this partition of the dead-letter topic.", 'p'},
+    {"key", Takes::Value, "KEY", "Only records with exactly this key.", 'k'},
+    {"grep", Takes::Value, "PATTERN",
+     "Only records whose key, value or headers contain this RE2 pattern. The headers say why a record failed."},
+    schemas::kRegistryOption,
+    {"skip", Takes::Value, "PARTITION:OFFSET", "Give up on this record, also in later runs. May be repeated."},
     {"group", Takes::Value, "NAME", "The group that stores the progress; not a filter. Default: klamm-redrive."},
     {"max-messages", Takes::Value, "N", "Stop after this many records. Default: all that exist at the start."},
     {"dry-run", Takes::Nothing, "", "Only list the records, each with its origin, its group and why it failed."},
 };
 
-/// The command line. Threading: value type.
-struct RedriveSettings {
-  std::string topic;
-  std::optional<std::string> to;
-  std::string group;
-  std::int64_t maxRecords;
-  bool isDryRun;
-  PropertyMap properties;
-};
+/// Brokers accept 4,096 bytes by default. The rest is for the gaps that failed sends leave.
+constexpr std::size_t kMaxProgressBytes = 3500;
 
-RedriveSettings redriveSettings(const Arguments& arguments) {
-  RedriveSettings settings{
-      .topic = arguments.required("topic"),
-      .to = arguments.text("to"),
-      .group = arguments.textOr("group", "klamm-redrive"),
-      .maxRecords = arguments.int64("max-messages").value_or(std::numeric_limits<std::int64_t>::max()),
-      .isDryRun = arguments.has("dry-run"),
-      .properties = readProperties(
-          arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""})};
-  if (settings.maxRecords < 1) throw UsageError("Value for --max-messages must be an integer, 1 or more");
-  if (settings.to == settings.topic) throw UsageError("--to and --topic must name different topics");
-  PropertyMap& properties = settings.properties;
-  mergeBootstrap(properties, arguments);
-  properties.try_emplace("client.id", "klamm-redrive");
-  properties.try_emplace("max.request.size", std::to_string(processing::kMaxForwardedBytes));
-  // The file may be an application's. Do not take its identities, or settings that could lose a record.
-  properties.erase("message.max.bytes");
-  properties.erase("transactional.id");
-  properties.erase("group.instance.id");
-  properties["group.id"] = settings.group;
-  properties["enable.auto.commit"] = "false";
-  properties["auto.offset.reset"] = "earliest";
-  properties["isolation.level"] = "read_committed";
-  properties["allow.auto.create.topics"] = "false";
-  properties["acks"] = "all";
-  return settings;
+using DeadLetter = inspect::RecordView;
+
+std::string recordCount(std::int64_t count) { return fmt::format("{} record{}", count, count == 1 ? "" : "s"); }
+
+/// Returns null unless there is a registry, and a filter that needs it.
+std::unique_ptr<schemas::Decoder> filterDecoder(const RedriveSettings& settings) {
+  if (!settings.filters.key && settings.filters.text.empty()) return nullptr;
+  const schemas::Registry registry = schemas::openRegistry(settings.properties);
+  return registry ? std::make_unique<schemas::Decoder>(registry, formats::AvroStyle::Readable) : nullptr;
+}
+
+inspect::RecordFilter contentFilter(inspect::Search search, schemas::Decoder* decoder) {
+  search.decoder = decoder;
+  return inspect::RecordFilter(search);
 }
 
 /// Returns a line of --dry-run. Any producer can write these headers, so they must not control the terminal.
-std::string describeDeadLetter(const processing::BytesRecord& record) {
+std::string describeDeadLetter(const DeadLetter& record) {
   const processing::ErrorHeaders origin = processing::readDeadLetterHeaders(record.headers);
   const auto text = [](std::optional<std::string_view> field) { return escapedBytes(field.value_or("?")); };
   const auto number = [](auto field) { return field ? std::to_string(*field) : "?"; };
@@ -82,13 +80,15 @@ class Redriver {
  public:
   explicit Redriver(const RedriveSettings& settings)
       : settings_(settings),
+        decoder_(filterDecoder(settings)),
+        filter_(contentFilter(settings.filters, decoder_.get())),
         consumer_(clientConfig(settings.properties, ClientKind::Consumer)),
         producer_(clientConfig(settings.properties, ClientKind::Producer)) {}
 
   void run(const StopSignal& stop) {
     Progress progress(settings_.isDryRun ? "listed" : "sent", /*usesOutput=*/settings_.isDryRun);
     attempt(stop, [&] { open(); });
-    while (!ends_.empty() && wantsMore() && stop.stopped() == 0) {
+    while (!unread_.empty() && wantsMore() && stop.stopped() == 0) {
       attempt(stop, [&] { takeRecords(progress); });
       commitAcknowledged(stop);
     }
@@ -96,18 +96,46 @@ class Redriver {
 
   void interrupt() {
     consumer_.wakeup();
+    if (decoder_) decoder_->cancel();
     producer_.close(kTimeoutAfterSignal);
   }
 
-  /// Returns the number of records that were acknowledged, or listed in a dry run.
-  [[nodiscard]] std::int64_t count() const noexcept { return count_; }
-  [[nodiscard]] const std::vector<std::string>& failures() const noexcept { return failures_; }
+  /// Prints what the run did, and returns true if nothing failed.
+  bool report() {
+    if (count_ > 0 || failures_.empty())
+      say(fmt::format("{} {}.", settings_.isDryRun ? "Listed" : "Sent", recordCount(count_)));
+    if (unselected_ > 0) say(fmt::format("Left {} that the filters do not select.", recordCount(unselected_)));
+    if (uncertain_ > 0)
+      say(fmt::format(
+          "Left {} from before group '{}' had progress. Such records may have been sent already, so they need "
+          "--from-beginning, --since or --offset.",
+          recordCount(uncertain_), settings_.group));
+    if (const std::string problem = decoder_ ? decoder_->takeProblem() : ""; !problem.empty())
+      say("warning: some of the searched records were not decoded: " + problem);
+    for (const std::string& failure : failures_) reportError(failure);
+    return failures_.empty();
+  }
 
  private:
-  using Record = ProducerRecord<BytesView, BytesView>;
-  struct Delivery {
+  using Record = ProducerRecord<std::string_view, std::string_view>;
+
+  /// A record's offset and the unused ones before it, which transactions and compaction leave.
+  struct Span {
     std::int32_t partition;
+    std::int64_t begin;
     std::int64_t offset;
+  };
+  struct Selected {
+    DeadLetter record;
+    Span span;
+  };
+  /// The offsets that this run has yet to read. A record that fails again arrives after these.
+  struct Unread {
+    std::int64_t begin;
+    std::int64_t end;
+  };
+  struct Delivery {
+    Span span;
     SendFuture result;
     std::exception_ptr failure = {};
 
@@ -132,7 +160,7 @@ class Redriver {
   }
 
   [[nodiscard]] bool wantsMore() const {
-    return failures_.empty() && !output_.failed() && count_ + std::ssize(deliveries_) < settings_.maxRecords;
+    return failures_.empty() && !output_.failed() && count_ < settings_.maxRecords;
   }
 
   /// Asks the consumer, because the producer would create a missing topic. Returns 0 if there is no such topic.
@@ -147,48 +175,88 @@ class Redriver {
     }
   }
 
+  void requireTopic(const std::string& topic) {
+    if (partitionCount(topic) == 0) throw std::runtime_error(fmt::format("topic '{}' does not exist", topic));
+  }
+
   void open() {
-    for (const std::string& topic : {settings_.topic, settings_.to.value_or(settings_.topic)})
-      if (partitionCount(topic) == 0) throw std::runtime_error(fmt::format("topic '{}' does not exist", topic));
+    requireTopic(settings_.topic);
+    if (settings_.to) requireTopic(*settings_.to);
+    if (!settings_.to)
+      for (const std::string& origin : settings_.origins) requireTopic(origin);
     TopicPartitions partitions;
     for (std::int32_t n = 0; n < partitionCount(settings_.topic); ++n) partitions.push_back({settings_.topic, n});
+    const auto only = settings_.filters.partition;
+    if (only && (*only < 0 || *only >= std::ssize(partitions)))
+      throw std::runtime_error(fmt::format("topic '{}' has no partition {}", settings_.topic, *only));
     consumer_.assign(partitions);
-    ends_ = consumer_.endOffsets(partitions);
-    OffsetMap starts = consumer_.committed(partitions);
-    for (const auto& [partition, first] : consumer_.beginningOffsets(partitions)) {
-      OffsetAndMetadata& start = starts.try_emplace(partition, OffsetAndMetadata{first}).first->second;
-      if (start.offset < first) {
-        say(fmt::format("Warning: offsets {} to {} of {}-{} were deleted before they were sent back.", start.offset,
-                        first - 1, settings_.topic, partition.partition));
-        start = {first};
-      }
-      consumer_.seek(partition, start);
+    const auto ends = consumer_.endOffsets(partitions);
+    loadProgress(consumer_.beginningOffsets(partitions), ends);
+    for (const auto& [partition, end] : ends) {
+      const std::int64_t begin = only && partition.partition != only
+                                     ? end
+                                     : std::max(progress_.at(partition.partition).offset(), settings_.firstOffset);
+      consumer_.seek(partition, std::min(begin, end));
+      unread_[partition.partition] = {.begin = begin, .end = end};
     }
-    if (!settings_.isDryRun) commit(starts);  // if the group refuses commits, fail before sending anything
+    // This renews the progress. If the group refuses commits, it also fails before anything is sent.
+    if (!settings_.isDryRun) commit(changedProgress());
     dropFinishedPartitions();
+  }
+
+  /// Progress that has expired leaves no trace, so a first run looks the same.
+  void loadProgress(const std::map<TopicPartition, std::int64_t>& firsts,
+                    const std::map<TopicPartition, std::int64_t>& ends) {
+    const OffsetMap committed = consumer_.committed(consumer_.assignment());
+    bool isMissing = false;
+    for (const auto& [partition, first] : firsts) {
+      const auto found = committed.find(partition);
+      isMissing |= found == committed.end() && first < ends.at(partition);
+      RedriveProgress progress = found == committed.end() ? RedriveProgress(first, ends.at(partition))
+                                                          : RedriveProgress::fromCommit(found->second);
+      if (progress.offset() < first && !progress.isUncertain(first - 1))
+        say(fmt::format("Warning: offsets {} to {} of {} were deleted before they were sent back.", progress.offset(),
+                        first - 1, partition.toString()));
+      progress.finish(0, first);
+      progress_.emplace(partition.partition, std::move(progress));
+    }
+    takesUncertain_ = settings_.hasStart || isMissing;
+    if (!isMissing || settings_.hasStart) return;
+    const std::string problem = fmt::format(
+        "group '{}' has no progress for '{}'. Either this is the first run, or the broker has forgotten what was sent, "
+        "by default after 7 days. Say where to start: --from-beginning, --since TIME or --offset OFFSET",
+        settings_.group, settings_.topic);
+    if (!settings_.isDryRun) throw std::runtime_error(problem);
+    say("Note: " + problem);
   }
 
   void dropFinishedPartitions() {
     TopicPartitions finished;
-    for (const auto& [partition, end] : ends_)
-      if (consumer_.position(partition) >= end) finished.push_back(partition);
+    for (const auto& [partition, unread] : unread_)
+      if (consumer_.position({settings_.topic, partition}) >= unread.end)
+        finished.push_back({settings_.topic, partition});
     consumer_.pause(finished);
-    for (const TopicPartition& partition : finished) ends_.erase(partition);
+    for (const TopicPartition& partition : finished) unread_.erase(partition.partition);
   }
 
   void takeRecords(Progress& progress) {
     const auto records = consumer_.poll(std::chrono::seconds(1));
-    for (const auto& record : records) {
-      if (!wantsMore()) break;
-      const auto end = ends_.find({settings_.topic, record.partition});
-      if (end == ends_.end() || record.offset >= end->second) continue;
+    std::vector<Selected> selected;
+    for (const DeadLetter& record : records) {
+      if (count_ + std::ssize(selected) == settings_.maxRecords) break;
+      const auto unread = unread_.find(record.partition);
+      if (unread == unread_.end() || record.offset >= unread->second.end) continue;
+      const Span span{record.partition, std::exchange(unread->second.begin, record.offset + 1), record.offset};
+      if (selects(record, span)) selected.push_back({record, span});
+    }
+    if (!settings_.isDryRun && !selected.empty()) checkProgressCanBeSaved(selected);
+    for (const auto& [record, span] : selected) {
       if (settings_.isDryRun) {
         output_.write(describeDeadLetter(record));
         ++count_;
       } else {
-        SendFuture result = producer_.send(restore(record));
-        deliveries_.push_back({.partition = record.partition, .offset = record.offset, .result = std::move(result)});
-        // If the producer has refused the record, throw now. The next run would repeat any record sent after it.
+        deliveries_.push_back({.span = span, .result = producer_.send(restore(record))});
+        // If the producer has refused the record, throw now, so that later records do not overtake it.
         if (deliveries_.back().result.wait_for(Millis(0)) == std::future_status::ready) deliveries_.back().await();
       }
       progress.add(record.value ? record.value->size() : 0);
@@ -199,19 +267,58 @@ class Redriver {
     dropFinishedPartitions();
   }
 
+  /// Returns true if this run should send the record. Otherwise notes why it does not.
+  bool selects(const DeadLetter& record, const Span& span) {
+    RedriveProgress& progress = progress_.at(record.partition);
+    if (settings_.skipped.contains({record.partition, record.offset})) progress.finish(span.begin, span.offset + 1);
+    if (progress.isFinished(record.offset)) return false;
+    if (!passesFilters(record)) {
+      ++unselected_;
+      return false;
+    }
+    if (takesUncertain_ || !progress.isUncertain(record.offset)) return true;
+    ++uncertain_;
+    return false;
+  }
+
+  [[nodiscard]] bool passesFilters(const DeadLetter& record) const {
+    const inspect::Search& filters = settings_.filters;
+    const auto origin = processing::readDeadLetterHeaders(record.headers).topic;
+    return (settings_.origins.empty() || (origin && settings_.origins.contains(*origin))) &&
+           (!filters.since || record.timestamp >= *filters.since) &&
+           (!filters.until || record.timestamp < *filters.until) && filter_.matches(record);
+  }
+
+  /// Throws before sending, because the next run would repeat a record whose progress is lost.
+  void checkProgressCanBeSaved(const std::vector<Selected>& selected) {
+    std::map<std::int32_t, RedriveProgress> planned;
+    for (const auto& [record, span] : selected)
+      planned.try_emplace(span.partition, progress_.at(span.partition))
+          .first->second.finish(span.begin, span.offset + 1);
+    const OffsetMap committed = consumer_.committed(consumer_.assignment());
+    for (const auto& [number, progress] : planned) {
+      const TopicPartition partition{settings_.topic, number};
+      if (const auto found = committed.find(partition); found == committed.end() || found->second != saved_[partition])
+        throw std::runtime_error(fmt::format(
+            "the progress of group '{}' has changed meanwhile; is another redrive running?", settings_.group));
+      if (progress.toCommit().metadata.size() > std::max(kMaxProgressBytes, saved_[partition].metadata.size()))
+        throw std::runtime_error(fmt::format(
+            "the filters leave more gaps in {} than a commit can hold. Send the other records too, or give up on them "
+            "with klamm consumer-groups --reset-offsets --to-latest --group {}",
+            partition.toString(), settings_.group));
+    }
+  }
+
   /// Returns the record as it was before it failed. Throws if it cannot be sent back.
-  Record restore(const processing::BytesRecord& record) {
+  Record restore(const DeadLetter& record) {
     const auto refusal = [&](std::string_view reason) {
       return std::runtime_error(cannotSend(record.partition, record.offset, reason) +
                                 skipHint(record.partition, record.offset));
     };
     const processing::ErrorHeaders origin = processing::readDeadLetterHeaders(record.headers);
-    if (!settings_.to && (!origin.topic || origin.topic == settings_.topic))
-      throw refusal("its headers name no topic to return it to; choose one with --to");
-    const std::string topic(settings_.to ? std::string_view(*settings_.to) : *origin.topic);
+    // Without --to, the filters have let through only the origins that the operator has named.
+    const std::string topic(settings_.to ? std::string_view(*settings_.to) : origin.topic.value());
     const std::int32_t partitions = partitionCount(topic);
-    if (partitions == 0)
-      throw refusal(fmt::format("topic '{}' does not exist; create it, or use --to", escapedBytes(topic)));
     Record restored{.topic = topic,
                     .key = record.key,
                     .value = record.value,
@@ -230,25 +337,37 @@ class Redriver {
     return restored;
   }
 
-  /// Commits each partition up to its first record that failed.
-  void commitAcknowledged(const StopSignal& stop) {
+  /// Returns the progress that differs from the last commit.
+  [[nodiscard]] OffsetMap changedProgress() const {
     OffsetMap offsets;
+    for (const auto& [number, progress] : progress_) {
+      const TopicPartition partition{settings_.topic, number};
+      OffsetAndMetadata next = progress.toCommit();
+      if (!saved_.contains(partition) || saved_.at(partition) != next) offsets[partition] = std::move(next);
+    }
+    return offsets;
+  }
+
+  /// Waits for the records in flight, and commits those that were stored, also after one that failed.
+  void commitAcknowledged(const StopSignal& stop) {
+    if (settings_.isDryRun) return;
     std::set<std::int32_t> failed;
     for (Delivery& delivery : std::exchange(deliveries_, {})) {
-      const std::int32_t partition = delivery.partition;
-      const std::int64_t offset = delivery.offset;
+      const auto [partition, begin, offset] = delivery.span;
       try {
         delivery.await();
         ++count_;
-        if (!failed.contains(partition)) offsets[{settings_.topic, partition}] = {offset + 1};
+        progress_.at(partition).finish(begin, offset + 1);
       } catch (const KafkaException& error) {
         if (failed.empty()) failures_.clear();  // those concern this record or a later one
         if (!failed.insert(partition).second) continue;
-        const bool isTooLarge = error.error().code() == ErrorCode::MessageTooLarge;
+        const bool isPermanent =
+            error.error().code() == ErrorCode::MessageTooLarge || error.error().code() == ErrorCode::InvalidRecord;
         failures_.push_back(cannotSend(partition, offset, error.what()) +
-                            (isTooLarge ? skipHint(partition, offset) : ""));
+                            (isPermanent ? skipHint(partition, offset) : ""));
       }
     }
+    const OffsetMap offsets = changedProgress();
     while (!offsets.empty()) {
       try {
         commit(offsets, stop.stopped() != 0);
@@ -267,6 +386,7 @@ class Redriver {
         consumer_.commitSync(offsets, kTimeoutAfterSignal);
       else
         consumer_.commitSync(offsets);
+      for (const auto& [partition, offset] : offsets) saved_[partition] = offset;
     } catch (const WakeupException&) {
       throw;
     } catch (const CommitFailedException&) {
@@ -280,22 +400,26 @@ class Redriver {
     return fmt::format("cannot send {}-{}@{}: {}", settings_.topic, partition, offset, reason);
   }
 
-  [[nodiscard]] std::string skipHint(std::int32_t partition, std::int64_t offset) const {
-    return fmt::format(
-        "\nTo skip it: klamm consumer-groups -b {} --group {} --topic {}:{} --reset-offsets --to-offset {} --execute",
-        settings_.properties.at("bootstrap.servers"), settings_.group, settings_.topic, partition, offset + 1);
+  [[nodiscard]] static std::string skipHint(std::int32_t partition, std::int64_t offset) {
+    return fmt::format("\nTo give up on it, add --skip {}:{}", partition, offset);
   }
 
   const RedriveSettings& settings_;
-  Consumer<BytesView, BytesView> consumer_;
-  Producer<BytesView, BytesView> producer_;
+  const std::unique_ptr<schemas::Decoder> decoder_;
+  const inspect::RecordFilter filter_;
+  Consumer<std::string_view, std::string_view> consumer_;
+  Producer<std::string_view, std::string_view> producer_;
   Output output_;
   std::map<std::string, std::int32_t> partitionCounts_;
-  /// The unfinished partitions and their end offsets at the start. A record that fails again arrives after these.
-  std::map<TopicPartition, std::int64_t> ends_;
+  std::map<std::int32_t, RedriveProgress> progress_;
+  OffsetMap saved_;  ///< this run's last commits
+  std::map<std::int32_t, Unread> unread_;
+  bool takesUncertain_ = false;
   std::vector<Delivery> deliveries_;
   std::vector<std::string> failures_;
-  std::int64_t count_ = 0;
+  std::int64_t count_ = 0;  ///< acknowledged, or listed in a dry run
+  std::int64_t unselected_ = 0;
+  std::int64_t uncertain_ = 0;
 };
 
 int runRedrive(const Arguments& arguments) {
@@ -303,24 +427,23 @@ int runRedrive(const Arguments& arguments) {
   Redriver redriver(settings);
   const StopSignal stop;
   runUntilStopped(stop, [&] { redriver.run(stop); }, [&] { redriver.interrupt(); });
-  const std::int64_t count = redriver.count();
-  if (count > 0 || redriver.failures().empty())
-    say(fmt::format("{} {} record{}.", settings.isDryRun ? "Listed" : "Sent", count, count == 1 ? "" : "s"));
-  for (const std::string& failure : redriver.failures()) reportError(failure);
+  const bool hasSucceeded = redriver.report();
   if (stop.stopped() != 0) return stop.exitCode();
-  return redriver.failures().empty() ? 0 : 1;
+  return hasSucceeded ? 0 : 1;
 }
 
 }  // namespace
 
 extern const Command kRedriveCommand = {
-    .summary = "Sends dead letters back to the topics that their Kafka or Spring error headers name.",
-    .usage = "--bootstrap-server HOST:PORT --topic NAME [options]",
+    .summary = "Sends dead letters back to the topics that you name. Reads Kafka's and Spring's error headers.",
+    .usage = "--bootstrap-server HOST:PORT --topic NAME (--origin NAME | --to NAME | --dry-run) [options]",
     .examples =
-        "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq --dry-run\n"
-        "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq\n"
-        "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq --to orders.billing.retry-60000\n",
+        "  klamm redrive -b localhost:9092 --topic orders.dlq --dry-run\n"
+        "  klamm redrive -b localhost:9092 --topic orders.dlq --origin orders --from-beginning\n"
+        "  klamm redrive -b localhost:9092 --topic orders.dlq --origin orders --since 2h --grep 'timed out'\n"
+        "  klamm redrive -b localhost:9092 --topic orders.dlq --to orders.billing.retry-60000\n",
     .options = kRedriveOptions,
+    .destructiveOptions = "topic",
     .run = runRedrive};
 
 }  // namespace klamm::tools

@@ -1,17 +1,19 @@
-"""klamm redrive sends each dead letter back, remembers its progress and skips nothing."""
+"""klamm redrive writes only to the topics that it was given, sends nothing twice by itself, and skips nothing."""
 
 import contextlib
 import itertools
+import json
 import os
 import pty
 import signal
 import subprocess
 
 from klammtest import harness
-from klammtest.broker import KlammBroker, overrides
-from klammtest.run import BIN, klamm, run
+from klammtest.broker import KlammBroker, cluster_tool, overrides
+from klammtest.run import BIN, klamm, run, wait_until
 from klammtest.transactional import Peer
 from klammtest.verifiable import now_ms
+from klammtest.web import read_url
 
 from processors import TIMEOUT, Processes, contents, processors, read_records, write_records
 
@@ -33,6 +35,7 @@ class RedriveTest(harness.SystemTest):
         self.wire = self.enterContext(self.broker.connect())
         self.wire.create_topics([self.topic], 3)
         self.wire.create_topics([self.dead])
+        self.defaults = ["--origin", self.topic, "--from-beginning"]
 
     def letter(self, value, key=None, headers=(), **errors):
         errors = {"topic": self.topic, "partition": 0} | errors
@@ -53,6 +56,7 @@ class RedriveTest(harness.SystemTest):
             self.dead,
             "--command-config",
             file,
+            *self.defaults,
             *options,
         ]
 
@@ -108,6 +112,7 @@ class RedriveTest(harness.SystemTest):
         self.assertEqual(self.values(), list("abcabc"))
 
     def test_records_that_were_deleted_between_runs_cause_a_warning(self):
+        self.redrive()  # records from before the first run may have been sent, so they would cause none
         self.write(*map(self.letter, "abcd"))
         self.redrive("--max-messages", 1)
         file = self.broker.home / "offsets.json"
@@ -123,40 +128,126 @@ class RedriveTest(harness.SystemTest):
 
     def test_a_dry_run_lists_escaped_reasons_and_changes_nothing(self):
         self.write(self.letter("a", offset=7, group="billing", message="bad\n\x1b[2J"), (None, "b", []))
+        self.defaults = []
         lines = [f"{self.dead}-0@0\t{self.topic}-0@7\tbilling\tbad\\x0A\\x1B[2J", f"{self.dead}-0@1\t?-?@?\t?\t?"]
-        self.assertEqual(self.redrive("--dry-run").splitlines(), [*lines, "Listed 2 records."])
+        *listed, note, summary = self.redrive("--dry-run").splitlines()
+        self.assertIn("has no progress", note)
+        self.assertEqual((listed, summary), (lines, "Listed 2 records."))
         self.assertEqual((self.values(), self.committed()), ([], -1))
 
     def test_it_stops_at_a_record_that_it_cannot_send_and_says_how_to_skip_it(self):
         obstacles = {
-            "name no topic": (None, "x", []),
-            "topic 'missing' does not exist": self.letter("x", topic="missing"),
-            "topic '\\x1B' does not exist": self.letter("x", topic="\x1b"),
-            "topic '' does not exist": self.letter("x", topic=""),
             "has no key, value or headers": self.letter(None),
             "max.request.size": self.letter("x" * 2000),
         }
         self.write(*(letter for obstacle in obstacles.values() for letter in (self.letter("good"), obstacle)))
         self.write(self.letter("last"))
+        skip = []
         for number, reason in enumerate(obstacles):
-            output = self.redrive(settings=["max.request.size=1000"], code=1)
+            output = self.redrive(*skip, settings=["max.request.size=1000"], code=1)
             self.assertIn(f"cannot send {self.dead}-0@{2 * number + 1}: ", output)
             self.assertIn(reason, output)
-            self.assertNotIn("\x1b", output)
             self.assertEqual(self.committed(), 2 * number + 1)
-            klamm(*output.split("To skip it: klamm")[1].split())
-        self.redrive()
+            skip = output.split("To give up on it, add ")[1].split()
+        self.redrive(*skip)
         self.assertEqual(self.values(), ["good"] * len(obstacles) + ["last"])
-        self.assertNotIn("missing", self.broker.topics())
 
-    def test_a_record_that_the_broker_refuses_is_not_committed(self):
+    def test_only_a_record_that_the_broker_refuses_is_sent_again(self):
         self.wire.create_topics(["compacted"], 1, [("cleanup.policy", "compact")])
         self.write(self.letter("a"), self.letter("no key", topic="compacted"), self.letter("c"))
-        self.assertIn(f"cannot send {self.dead}-0@1: ", self.redrive(code=1))
-        self.assertEqual(self.committed(), 1)
+        for _ in range(2):
+            self.assertIn(f"cannot send {self.dead}-0@1: ", self.redrive("--origin", "compacted", code=1))
+            self.assertEqual(self.committed(), 1)
+        self.redrive("--skip", "0:1")
+        self.assertEqual((self.values(), self.committed()), (["a", "c"], 3))
+
+    def test_it_writes_only_to_topics_that_the_operator_has_named(self):
+        self.wire.create_topics(["payroll"])
+        self.write(self.letter("forged", topic="payroll"), (None, "no origin", []), self.letter("a"))
+        self.assertEqual(self.redrive(), "Sent 1 record.\nLeft 2 records that the filters do not select.\n")
+        self.defaults = ["--from-beginning"]
+        self.assertIn("Name the topics to write to", self.redrive(code=1))
+        self.assertIn("'typo' does not exist", self.redrive("--origin", "typo", code=1))
+        self.redrive("--origin", "payroll", "--to", self.topic)
+        self.assertEqual((sorted(self.values()), self.wire.end_offsets("payroll", 1)), (["a", "forged"], 0))
+
+    def test_filtered_runs_send_each_record_once(self):
+        for number, (key, reason) in enumerate(zip("xyzxyzxy", ["late", "bad"] * 4)):
+            record = dict(key=key, value=str(number), timestamp=now_ms() - (8 - number) * 3_600_000)
+            headers = (
+                "-H",
+                f"__dlq.errors.topic={self.topic}",
+                "-H",
+                "__dlq.errors.partition=0",
+                "-H",
+                f"__dlq.errors.message={reason}",
+            )
+            klamm("send", self.dead, "-b", self.broker.bootstrap, "--json", *headers, data=json.dumps(record).encode())
+        self.defaults, sent = ["--origin", self.topic], ""
+        for words, expected in (
+            ("--since 270m --until 150m", "45"),
+            ("--from-beginning --key x --grep ba.", "3"),
+            ("--offset 3 --partition 0 --key y", "7"),
+            ("--from-beginning --key x", "06"),
+            ("--from-beginning", "12"),
+        ):
+            self.assertIn(f"Listed {len(expected)} record", self.redrive(*words.split(), "--dry-run"))
+            self.redrive(*words.split())
+            sent += expected
+            self.assertEqual("".join(self.values()), sent, words)
+        self.assertEqual(self.committed(), 8)
+
+    def test_it_stops_before_the_gaps_of_a_filter_outgrow_a_commit(self):
+        self.write(*(self.letter(str(number), "ab"[number % 2]) for number in range(24_000)))
+        self.assertIn("more gaps", self.redrive("--key", "a", code=1))
+        self.assertGreaterEqual(self.wire.end_offsets(self.topic, 1), 10_000)
+        self.redrive()
+        self.assertEqual(sorted(map(int, self.values())), list(range(24_000)))
+
+    def test_a_plain_commit_is_progress(self):
+        """That is what version 0.4 and consumer-groups store."""
+        self.write(*map(self.letter, "abc"))
+        reset = ("--reset-offsets", "--group", "klamm-redrive", "--topic", self.dead, "--to-offset", 2, "--execute")
+        klamm("consumer-groups", "-b", self.broker.bootstrap, *reset)
+        self.defaults = ["--origin", self.topic]
+        self.redrive()
+        self.assertEqual(self.values(), ["c"])
+
+    def test_nothing_is_repeated_after_the_progress_has_expired(self):
+        with cluster_tool("-n", 1, "--fault-port", 0) as cluster:
+
+            def tool(line, check=True):
+                done = run(BIN / "klamm", *line.split(), "-b", cluster["bootstrap"], check=check)
+                return (done.stdout + done.stderr).decode()
+
+            for topic in "shop", "dead":
+                tool(f"topics --create --topic {topic} --config retention.ms=-1")
+            redrive = "redrive --topic dead --to shop"
+            tool("send dead first")
+            tool(f"{redrive} --from-beginning")
+            read_url(cluster["faults"], "advance 8d")
+            tool("send dead second")
+            self.assertIn("error: group 'klamm-redrive' has no progress", tool(redrive, check=False))
+            tool(f"{redrive} --offset 1")
+            tool("send dead third")
+            self.assertIn("Sent 1 record.\nLeft 1 record from before", tool(redrive))
+            self.assertEqual(tool("tail shop").split(), ["first", "second", "third"])
+
+    def test_a_run_stops_if_another_changes_the_progress(self):
+        tool, process = self.start_slow_run()
+        reset = ("--reset-offsets", "--group", "klamm-redrive", "--topic", self.dead, "--to-latest", "--execute")
+
+        def has_stopped():
+            klamm("consumer-groups", "-b", self.broker.bootstrap, *reset)
+            return process.poll() is not None
+
+        wait_until(has_stopped, "the run stops")
+        self.assertIn("is another redrive running?", tool.log_tail())
 
     def test_bad_options_are_refused(self):
         self.assertIn("1 or more", self.redrive("--max-messages", 0, code=1))
+        self.assertIn("PARTITION:OFFSET", self.redrive("--skip", 1, code=1))
+        self.assertIn("has no partition 1", self.redrive("--partition", 1, code=1))
         self.assertIn("different topics", self.redrive("--to", self.dead, code=1))
         self.assertEqual(self.redrive("--to", "typo", code=1), "error: topic 'typo' does not exist\n")
         self.dead = "typo"
@@ -167,6 +258,7 @@ class RedriveTest(harness.SystemTest):
         peer = self.enterContext(contextlib.closing(Peer("klamm", self.broker.bootstrap)))
         peer.run("init writer", "begin", f"send {self.dead} committed", "commit")
         peer.run("begin", f"send {self.dead} aborted", "abort", "begin", f"send {self.dead} open")
+        self.defaults = ["--from-beginning"]
         self.redrive("--to", self.topic, settings=["isolation.level=read_uncommitted"])
         self.assertEqual(self.values(), ["committed"])
 

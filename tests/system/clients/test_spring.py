@@ -139,7 +139,7 @@ class SpringTest(harness.SystemTest):
             origins = [f"{topic}-{record.partition}@{record.offset}" for record in originals]
             self.assertCountEqual([fields[1] for fields in listed], origins)
             self.assertEqual([fields for fields in listed if "?" in fields], [])
-            klamm(*command)
+            klamm(*command, "--origin", topic, "--from-beginning")
             added = [record for record in read_records(self.broker, topic) if record != self.records[topic][record.key]]
             self.assertCountEqual(contents(added), contents(originals))
 
