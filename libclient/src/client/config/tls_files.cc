@@ -16,6 +16,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "client/config/config_table.h"
+#include "net/tls/java_store.h"
 
 namespace klamm::client {
 namespace {
@@ -60,6 +61,8 @@ Result<std::string> readLocation(std::string_view key, const std::string& path) 
                   ? readHashedDirectory(path)
                   : readFile(path, ErrorCode::InvalidClientConfig, kMaxTlsFileMiB);
   if (text && trimmed(*text).empty()) text = fail(ErrorCode::InvalidClientConfig, path + " is empty");
+  if (text && text->find("-----BEGIN ") == std::string::npos)
+    text = fail(ErrorCode::InvalidClientConfig, fmt::format("{} is not PEM text; {}", path, net::kPemAdvice));
   if (text) return text;
   return fail(ErrorCode::InvalidClientConfig, fmt::format("{}: {}", key, text.error().context()));
 }
@@ -102,8 +105,10 @@ Result<net::TlsSettings> readTlsSettings(ConfigEntries keys) {
   KLAMM_TRY_ASSIGN(net::TlsSettings settings,
                    net::tlsSettings(lookUp, net::TlsRole::Client, ErrorCode::InvalidClientConfig));
   if (!authority.empty()) settings.trustedFrom = authority;
-  if (!certificate.empty() || !key.empty())
-    settings.keyFrom = fmt::format("{}{}{}", certificate, certificate.empty() || key.empty() ? "" : ", ", key);
+  if (!certificate.empty() || !key.empty()) {
+    settings.keyFrom = fmt::format("{}, {}", certificate.empty() ? "ssl.keystore.certificate.chain" : certificate,
+                                   key.empty() ? "ssl.keystore.key" : key);
+  }
   return settings;
 }
 

@@ -24,7 +24,7 @@ constexpr std::string_view kJceksMagic = "\xce\xce\xce\xce";
   return fail(ErrorCode::InvalidConfig,
               bytes.starts_with(kJceksMagic)
                   ? "the format JCEKS is not supported: convert it with keytool -importkeystore -deststoretype PKCS12"
-                  : "the file is not in PEM, PKCS12 or JKS format");
+                  : fmt::format("the file is not in PEM, PKCS12 or JKS format; {}", kPemAdvice));
 }
 
 }  // namespace
@@ -52,7 +52,8 @@ std::string pemBlock(const char* label, std::string_view der) {
 }
 
 tl::unexpected<Error> damagedStore(std::string_view format) {
-  return fail(ErrorCode::InvalidConfig, fmt::format("the file is not a complete {} store", format));
+  return fail(ErrorCode::InvalidConfig, fmt::format("the file is not a complete {} store{}", format,
+                                                    format == "PKCS12" ? ". If it is DER, convert it to PEM" : ""));
 }
 
 tl::unexpected<Error> wrongStorePassword(const StoreAccess& access) {

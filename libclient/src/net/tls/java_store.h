@@ -9,6 +9,8 @@
 
 namespace klamm::net {
 
+inline constexpr std::string_view kPemAdvice = "convert DER to PEM with openssl's -inform DER, and save PEM as UTF-8";
+
 /// How to open a store. Threading: value type.
 struct StoreAccess {
   bool needsKey = false;         ///< true for a key store, false for a trust store

@@ -37,10 +37,10 @@ using ContextOwner = Owner<SSL_CTX, &SSL_CTX_free>;
   return BioOwner(BIO_new_mem_buf(text.data(), static_cast<int>(text.size())));
 }
 
-/// Returns the next certificate in the PEM text, or null at the end.
+/// Returns the next certificate in the PEM text, or null at the end. It may be a TRUSTED CERTIFICATE.
 [[nodiscard]] inline CertificateOwner nextCertificate(BIO* bio) {
   char noPassword[] = "";  // otherwise OpenSSL could prompt on the terminal
-  return CertificateOwner(PEM_read_bio_X509(bio, nullptr, nullptr, noPassword));
+  return CertificateOwner(PEM_read_bio_X509_AUX(bio, nullptr, nullptr, noPassword));
 }
 
 /// Returns what `print` writes to the BIO that it gets.

@@ -21,7 +21,7 @@ bool isRetiredProtocol(std::string_view name) noexcept {
 constexpr std::size_t kMaxStoreMiB = 16;
 
 /// Restores the line breaks that OpenSSL needs in PEM text. Kafka accepts any whitespace, and a key from an environment
-/// variable or a web form often arrives as one line:
+/// variable or a web form often arrives as one line, or with \n spelled out:
 ///
 ///     -----BEGIN CERTIFICATE----- MIIB...64 and more... -----END CERTIFICATE----- -----BEGIN ...
 ///
@@ -48,6 +48,9 @@ constexpr std::size_t kMaxStoreMiB = 16;
     if (headers) {
       result += text.substr(begin, body - begin) + base64;
     } else {
+      for (std::size_t slash = 0; (slash = base64.find('\\', slash)) != std::string::npos; ++slash) {
+        if (base64[slash + 1] == 'n' || base64[slash + 1] == 'r') base64[slash] = base64[slash + 1] = ' ';
+      }
       std::erase_if(base64, [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); });
       result += fmt::format("-----BEGIN {}-----\n", label);
       for (std::size_t i = 0; i < base64.size(); i += kLine) result += base64.substr(i, kLine) + '\n';
@@ -239,7 +242,10 @@ class TlsSettingsReader {
 }  // namespace
 
 Status refusePemAsPath(std::string_view key, std::string_view path, ErrorCode code) {
-  if (path.find("-----BEGIN ") == std::string_view::npos) return {};
+  // Without its first line, a key starts with M. Encoded once more, as in a Kubernetes secret, it starts with LS0t.
+  const bool isBase64 = path.size() >= 64 && (path.starts_with('M') || path.starts_with("LS0t")) &&
+                        path.substr(0, 64).find_first_of(".-_") == std::string_view::npos;
+  if (!isBase64 && path.find("-----BEGIN ") == std::string_view::npos) return {};
   return fail(code, fmt::format("{} has PEM text in place of a path", key));
 }
 

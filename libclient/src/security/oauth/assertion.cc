@@ -11,9 +11,10 @@
 
 #include "base/encoding.h"
 #include "base/fork_guard.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "net/tls/openssl.h"
+#include "net/tls/settings.h"
 #include "security/crypto.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/settings.h"
@@ -28,7 +29,8 @@ Result<net::KeyOwner> signingKey(const AssertionSettings& settings, ErrorCode co
     return fail(code,
                 "an assertion needs sasl.oauthbearer.assertion.private.key.file or sasl.oauthbearer.assertion.file");
   }
-  KLAMM_TRY_ASSIGN(const std::string pem, readFile(settings.keyFile, code));
+  KLAMM_TRY(net::refusePemAsPath("sasl.oauthbearer.assertion.private.key.file", settings.keyFile, code));
+  KLAMM_TRY_ASSIGN(const std::string pem, readText(settings.keyFile, code));
   const net::BioOwner bio = net::memoryBio(pem);
   std::string passphrase = settings.passphrase;  // never null, so that OpenSSL does not prompt
   net::KeyOwner key(PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, passphrase.data()));
@@ -73,7 +75,7 @@ std::optional<std::string> signatureOf(std::string text, EVP_PKEY* key) {
 }
 
 Status applyTemplate(const std::string& path, Json& header, Json& claims, ErrorCode code) {
-  KLAMM_TRY_ASSIGN(const std::string text, readFile(path, code));
+  KLAMM_TRY_ASSIGN(const std::string text, readText(path, code));
   const Json parts = parseObject(text);
   const Json& moreHeader = memberOf(parts, "header");
   const Json& moreClaims = memberOf(parts, "payload");
@@ -108,7 +110,7 @@ AssertionSettings AssertionSettings::from(const LookUp& lookUp) {
 Result<std::string> makeAssertion(const AssertionSettings& settings, std::int64_t now, ErrorCode code) {
   const ForkGuard noFork;
   if (!settings.file.empty()) {
-    KLAMM_TRY_ASSIGN(const std::string text, readFile(settings.file, code));
+    KLAMM_TRY_ASSIGN(const std::string text, readText(settings.file, code));
     return std::string(trimmed(text));
   }
   KLAMM_TRY_ASSIGN(const net::KeyOwner key, signingKey(settings, code));
