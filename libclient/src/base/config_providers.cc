@@ -12,7 +12,7 @@
 
 #include "base/problems.h"
 #include "base/properties.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 
 namespace klamm {
@@ -127,7 +127,7 @@ class ConfigProvider {
     const auto file = name.find('/') == std::string::npos ? allowed(path + '/' + name) : std::nullopt;
     std::error_code error;
     if (!file || !std::filesystem::is_regular_file(*file, error)) return Value();
-    KLAMM_TRY_ASSIGN(std::string contents, readFile(*file));
+    KLAMM_TRY_ASSIGN(std::string contents, readText(*file));
     return Value(std::move(contents));
   }
 

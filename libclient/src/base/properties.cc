@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <unordered_map>
 
 #include "base/encoding.h"
 #include "base/read_text.h"
@@ -30,6 +31,13 @@ void appendUtf8(std::string& out, std::uint32_t code) {
     put(0x80 | (code >> 6 & 0x3F));
     put(0x80 | (code & 0x3F));
   }
+}
+
+/// Returns true if the line ends in an odd number of backslashes, so the last one is not escaped.
+bool endsInOpenBackslash(std::string_view line) noexcept {
+  std::size_t count = 0;
+  while (count < line.size() && line[line.size() - 1 - count] == '\\') ++count;
+  return count % 2 == 1;
 }
 
 /// A line with its continuations joined, and its starting line number. Escapes are not resolved yet.
@@ -69,12 +77,6 @@ class LogicalLineReader {
     rest_.remove_prefix(end);
     while (!line.empty() && isBlank(line.front())) line.remove_prefix(1);
     return line;
-  }
-  /// Returns true if the line ends in an odd number of backslashes, so the last one is not escaped.
-  static bool endsInOpenBackslash(std::string_view line) noexcept {
-    std::size_t count = 0;
-    while (count < line.size() && line[line.size() - 1 - count] == '\\') ++count;
-    return count % 2 == 1;
   }
 
   std::string_view rest_;
@@ -149,29 +151,43 @@ KeyValueSplit splitLine(std::string_view line) noexcept {
   return split;
 }
 
+std::string_view withoutEndBlanks(std::string_view value) noexcept {
+  while (!value.empty() && isBlank(value.back()) && !endsInOpenBackslash(value.substr(0, value.size() - 1)))
+    value.remove_suffix(1);
+  return value;
+}
+
+/// Keeps the last entry of each key.
+void dropOverridden(std::vector<Properties::Entry>& entries) {
+  std::unordered_map<std::string, int> lastLine;
+  for (const Properties::Entry& entry : entries) lastLine[entry.key] = entry.line;
+  std::erase_if(entries, [&](const Properties::Entry& entry) { return lastLine[entry.key] != entry.line; });
+}
+
 }  // namespace
 
-Result<Properties> Properties::parse(std::string_view text, std::string_view name) {
+Result<Properties> Properties::parse(std::string_view text, std::string_view name, EndBlanks blanks) {
   Properties properties;
   LogicalLineReader lines(text);
   while (const auto line = lines.next()) {
     const std::string_view whole = line->text;
     const KeyValueSplit split = splitLine(whole);
     auto key = unescape(whole.substr(0, split.keyEnd));
-    auto value = unescape(whole.substr(split.valueBegin));
+    const std::string_view escaped = whole.substr(split.valueBegin);
+    auto value = unescape(blanks == EndBlanks::Drop ? withoutEndBlanks(escaped) : escaped);
     if (!key || !value) {
       return fail(ErrorCode::InvalidClientConfig, std::string(name) + ":" + std::to_string(line->number) +
                                                       ": \\u must be followed by four hexadecimal digits");
     }
-    properties.set(std::move(*key), std::move(*value));
-    properties.entries_.back().line = line->number;
+    properties.entries_.push_back({std::move(*key), std::move(*value), line->number});
   }
+  dropOverridden(properties.entries_);
   return properties;
 }
 
-Result<Properties> Properties::load(const std::string& path) {
+Result<Properties> Properties::load(const std::string& path, EndBlanks blanks) {
   KLAMM_TRY_ASSIGN(const std::string text, readText(path, ErrorCode::IoFailed, /*maxMiB=*/16));
-  return parse(text, path);
+  return parse(text, path, blanks);
 }
 
 const std::string* Properties::find(std::string_view key) const noexcept {

@@ -1,6 +1,7 @@
 #pragma once
 // Parses Java .properties files, Kafka's configuration format.
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,10 +28,15 @@ class Properties {
     friend bool operator==(const Entry&, const Entry&) = default;
   };
 
+  /// What happens to blanks at the end of a value, unless a backslash protects them. Java keeps them.
+  enum class EndBlanks : std::uint8_t { Keep, Drop };
+
   /// Parses `text`. Error messages start with `name`. Fails with InvalidClientConfig on a malformed \uXXXX.
-  [[nodiscard]] static Result<Properties> parse(std::string_view text, std::string_view name = "properties");
-  /// Reads a file. If it is unreadable, fails with IoFailed and names the path and the reason.
-  [[nodiscard]] static Result<Properties> load(const std::string& path);
+  [[nodiscard]] static Result<Properties> parse(std::string_view text, std::string_view name = "properties",
+                                                EndBlanks blanks = EndBlanks::Keep);
+  /// Reads a file, in which nobody sees a blank after a password. If it is unreadable, fails with IoFailed and names
+  /// the path and the reason.
+  [[nodiscard]] static Result<Properties> load(const std::string& path, EndBlanks blanks = EndBlanks::Drop);
 
   [[nodiscard]] const std::vector<Entry>& entries() const noexcept { return entries_; }
   /// Returns a key's value, or null. For duplicate keys the last value wins, as in Java.

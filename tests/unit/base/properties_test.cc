@@ -20,6 +20,13 @@ TEST(Properties, AcceptsEverySeparatorAndTrimsSurroundingWhitespace) {
             (Pairs{{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4 "}, {"e", "=5"}, {"f", ":6"}, {"g", ""}}));
 }
 
+TEST(Properties, DropsOnlyTheEndBlanksThatNoBackslashProtects) {
+  const auto properties = Properties::parse("a=1 \t\nb=2\\  \nc=3\\\\ \n", "file", Properties::EndBlanks::Drop);
+  EXPECT_EQ(*properties->find("a"), "1");
+  EXPECT_EQ(*properties->find("b"), "2 ");
+  EXPECT_EQ(*properties->find("c"), "3\\");
+}
+
 TEST(Properties, SkipsCommentsAndBlankLinesWithAnyLineEnding) {
   EXPECT_EQ(pairs("# x=1\r\n\r\n! y=2\r   # z\n\t\na=1 # not a comment\rb=2"),
             (Pairs{{"a", "1 # not a comment"}, {"b", "2"}}));

@@ -60,6 +60,19 @@ Status checkForeign(const ForeignKey& key, const Config& config, std::string_vie
   return {};
 }
 
+constexpr std::string_view kKeyCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+/// Refuses a known key with something attached, such as ":SSL" or an invisible character. Ignoring security.protocol
+/// would send plaintext.
+Status checkSpelling(std::string_view name) {
+  if (name.starts_with(';') || name.starts_with("//")) return {};  // meant as a comment
+  const std::string_view rest = name.substr(std::min(name.find_first_of(kKeyCharacters), name.size()));
+  const std::string_view key = rest.substr(0, rest.find_first_not_of(kKeyCharacters));
+  if (key == name || (findConfig(key) == nullptr && findForeignKey(key) == nullptr)) return {};
+  return fail(ErrorCode::InvalidClientConfig,
+              fmt::format("the key {0} has other characters attached, perhaps invisible ones: write {0}=VALUE", key));
+}
+
 void logUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
   if (name == kExpandedKeys) return;
   // The key may be for another type of client, because programs often share one file.
@@ -82,7 +95,10 @@ void logUnknown(const Config& config, std::string_view name, ClientKind client, 
   }
   for (const ConfigSpec& key : serializerKeys()) known.push_back(key.name);
   const std::string_view nearest = nearestKey(name, known);
-  log.warn("unknown configuration key {} is ignored{}", name,
+  // A password that a line break or a space has separated from its key arrives here too.
+  const bool isKey = name.size() <= 100 && name.find_first_not_of(kKeyCharacters) == std::string_view::npos &&
+                     (!nearest.empty() || name.find_first_of("._") != std::string_view::npos);
+  log.warn("unknown configuration key {} is ignored{}", isKey ? name : "[hidden]",
            nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest));
 }
 
@@ -152,6 +168,8 @@ Status checkConfig(const Config& config, ClientKind client, const Log& log) {
   for (const auto& [name, value] : config.properties()) {
     if (const ForeignKey* key = findForeignKey(name))
       problems.add(checkForeign(*key, config, name, client, log));
+    else if (const Status spelled = checkSpelling(name); !spelled)
+      problems.add(spelled);
     else if (findConfig(name, client) == nullptr)
       logUnknown(config, name, client, log);
   }

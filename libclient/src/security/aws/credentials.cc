@@ -16,7 +16,7 @@
 #include "base/fork_guard.h"
 #include "base/peer_text.h"
 #include "base/platform/system.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "security/oauth/jwt.h"
@@ -56,7 +56,7 @@ std::string elementOf(std::string_view xml, std::string_view name) {
 /// Adds the keys of the section `[section]` in an INI file. A missing file has none.
 Status readSection(const std::string& path, std::string_view section, AwsValues& values) {
   if (::access(path.c_str(), F_OK) != 0) return {};
-  KLAMM_TRY_ASSIGN(const std::string text, readFile(path, kRefused));
+  KLAMM_TRY_ASSIGN(const std::string text, readText(path, kRefused));
   std::istringstream lines(text);
   bool isInside = false;
   for (std::string whole; std::getline(lines, whole);) {
@@ -185,7 +185,7 @@ class CredentialFinder {
 
   Result<AwsCredentials> fromWebIdentity(const Role& role, const std::string& file) const {
     if (role.arn.empty()) return fail(kRefused, "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN");
-    KLAMM_TRY_ASSIGN(const std::string token, readFile(file, kRefused));
+    KLAMM_TRY_ASSIGN(const std::string token, readText(file, kRefused));
     const std::string form = formOf("AssumeRoleWithWebIdentity", role);
     return callSts(role, form + "&WebIdentityToken=" + urlEncoded(trimmed(token)), nullptr);
   }
@@ -259,7 +259,7 @@ class CredentialFinder {
     if (request.url.empty()) return fail(kRefused, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI and _FULL_URI are not set");
     std::string token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
     if (const std::string file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); !file.empty()) {
-      KLAMM_TRY_ASSIGN(token, readFile(file, kRefused));
+      KLAMM_TRY_ASSIGN(token, readText(file, kRefused));
     }
     if (!token.empty()) request.headers = {fmt::format("Authorization: {}", trimmed(token))};
     return fetchCredentials(request);

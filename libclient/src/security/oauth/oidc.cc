@@ -11,7 +11,7 @@
 
 #include "base/encoding.h"
 #include "base/peer_text.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "security/oauth/assertion.h"
 #include "security/oauth/jwt.h"
@@ -56,7 +56,7 @@ class OidcTokens final : public CredentialSource {
   Result<std::shared_ptr<const Credential>> obtain(const std::atomic<bool>& cancelled) const override {
     KLAMM_TRY_ASSIGN(const std::string text,
                      settings_.grant ? request(*settings_.grant, cancelled)
-                                     : readFile(*pathOfFileUrl(settings_.url), ErrorCode::NetworkException));
+                                     : readText(*pathOfFileUrl(settings_.url), ErrorCode::NetworkException));
     const std::string token(trimmed(text));
     const auto expiresAt = expiryOf(token);
     if (expiresAt) return bearerCredential(token, *expiresAt, settings_.extensions);
@@ -177,7 +177,7 @@ Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inp
                 fmt::format("{} needs {} URL in {}", retriever, path ? "an https:" : "a file:", kEndpointKey));
   }
   if (path) {
-    KLAMM_TRY(readFile(*path, ErrorCode::InvalidClientConfig));
+    KLAMM_TRY(readText(*path, ErrorCode::InvalidClientConfig));
   } else {
     KLAMM_TRY_ASSIGN(HttpRequest request, tokenRequest(inputs, jaas, settings.url));
     KLAMM_TRY_ASSIGN(settings.grant, grantOf(inputs, jaas, std::move(request), retriever == "JwtBearerJwtRetriever"));

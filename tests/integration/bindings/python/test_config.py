@@ -318,8 +318,9 @@ def test_tls_mistakes_are_reported_without_the_key(tmp_path, monkeypatch, lines,
 
 
 def test_control_characters_cannot_forge_a_log_line(caplog):
-    key = "a\nb\x1b[2J\x9b\xe4"
-    klamm.Admin({"bootstrap.servers": "localhost:1", key: "1"}).close()
-    printed = tool("doctor", "-b", "localhost:1", "-X", f"{key}=1", check=False).stderr.decode()
+    settings = ENV | {"client.rack": "${env:a\nb\x1b[2J\x9b\xe4}"}
+    klamm.Admin({"bootstrap.servers": "localhost:1"} | settings).close()
+    words = [word for key, value in settings.items() for word in ("-X", f"{key}={value}")]
+    printed = tool("doctor", "-b", "localhost:1", *words, check=False).stderr.decode()
     for text in (caplog.text, printed):
-        assert "key a b [2J  \xe4 is ignored" in text
+        assert "${env:a b [2J  \xe4} stays as it is" in text
