@@ -88,6 +88,7 @@ PropertyMap clusterVariables(const std::string& servers, const std::string& faul
                              const std::string& registryUrl) {
   PropertyMap variables{{"KLAMM_BOOTSTRAP", servers},
                         {"KAFKA_BOOTSTRAP_SERVERS", servers},
+                        {"KLAMM_CONFIG", ""},  // the user's login is for another cluster
                         {"KLAMM_FAULTS", faultUrl},
                         {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory).string()}};
   if (!registryUrl.empty()) variables["SCHEMA_REGISTRY_URL"] = registryUrl;  // otherwise the user's own value stays

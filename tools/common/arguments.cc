@@ -18,8 +18,16 @@ constexpr Option kCommonOptions[] = {
     {.name = "version", .takes = Takes::Nothing, .value = "", .help = "Print the version."},
 };
 
+/// Every command that has client settings takes their file as -F, also if Kafka's tool has another letter for it.
+bool hasLetter(const Option& option, char letter) noexcept {
+  return option.letter == letter || (letter == 'F' && option.name == "command-config");
+}
+
 std::vector<Option> optionsOf(const Command& command) {
   std::vector<Option> options(command.options.begin(), command.options.end());
+  for (Option& option : options) {
+    if (option.letter == 0 && hasLetter(option, 'F')) option.letter = 'F';
+  }
   for (const Option& option : kCommonOptions) options.push_back(option);
   return options;
 }
@@ -30,7 +38,7 @@ Option findOption(const Command& command, const std::string& name) {
   std::vector<std::string_view> names;
   std::vector<Option> beginWith;
   for (const Option& option : options) {
-    if (option.name == name || name == std::string(1, option.letter)) return option;
+    if (option.name == name || (name.size() == 1 && hasLetter(option, name[0]))) return option;
     if (option.name.starts_with(name)) beginWith.push_back(option);
     names.push_back(option.name);
   }
@@ -48,7 +56,7 @@ Option findOption(const Command& command, const std::string& name) {
 
 /// Returns true for "-n20" and "-K:". Only a number may follow a small letter, or the typo "-tpoic" would be "-t poic".
 bool hasValueAfterLetter(const Command& command, std::string_view word) {
-  const auto option = std::ranges::find(command.options, word[1], &Option::letter);
+  const auto option = std::ranges::find_if(command.options, [&](const Option& one) { return hasLetter(one, word[1]); });
   const std::string_view rest = word.substr(2);
   if (option == command.options.end() || rest.empty()) return false;
   if (parseDecimal<std::uint64_t>(rest)) return true;
@@ -181,7 +189,10 @@ void Arguments::rejectTogether(std::string_view option, const std::vector<std::s
 
 Arguments parseArguments(const Command& command, std::vector<std::string> words) {
   Arguments arguments;
-  for (const std::string& word : words) arguments.hasPassword_ |= word.find("password=") != std::string::npos;
+  for (const std::string& word : words) {
+    for (const char* part : {"password=", ".password", ".secret", ".jaas."})
+      arguments.hasPassword_ |= word.find(part) != std::string::npos;
+  }
   CLI::App app;
   try {
     const auto dashes = spellOutOptions(command, words);
@@ -254,7 +265,7 @@ std::vector<std::pair<std::string, std::string>> parsePairs(const std::vector<st
   for (const std::string& word : words) {
     const std::size_t equals = word.find('=');
     if (equals == 0 || word.empty())
-      throw UsageError("Invalid command line properties: '" + word + "' should be key=value");
+      throw UsageError("Invalid command line properties: one has no key, and should be key=value");
     pairs.emplace_back(word.substr(0, equals), equals == std::string::npos ? "" : word.substr(equals + 1));
   }
   return pairs;

@@ -64,6 +64,45 @@ void warnDeprecated(const Arguments& arguments, std::string_view old, std::strin
                   current));
 }
 
+PropertyMap loadProperties(const std::string& path, Properties::EndBlanks blanks, std::string_view errorPrefix = "") {
+  const auto file = Properties::load(path, blanks);
+  if (!file) throw std::runtime_error(std::string(errorPrefix) + file.error().context());
+  PropertyMap properties;
+  for (const auto& entry : file->entries()) properties[entry.key] = entry.value;
+  return properties;
+}
+
+std::string variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value != nullptr ? value : "";
+}
+
+/// Reads the file that KLAMM_CONFIG names, if any.
+PropertyMap defaultProperties() {
+  const std::string path = variable("KLAMM_CONFIG");
+  if (path.empty()) return {};
+  PropertyMap properties = loadProperties(path, Properties::EndBlanks::Drop, "KLAMM_CONFIG: ");
+  // With a service's file, a command that names neither would move its offsets or fence its producer.
+  for (const char* key : {"group.id", "group.instance.id", "transactional.id"}) properties.erase(key);
+  // A script that sets only KLAMM_BOOTSTRAP must not reach the cluster of a file that it knows nothing of.
+  if (!variable("KLAMM_BOOTSTRAP").empty()) {
+    for (const char* key : {"bootstrap.servers", "bootstrap.controllers", "metadata.broker.list"})
+      properties.erase(key);
+  }
+  return properties;
+}
+
+/// Reads the file of these options.
+PropertyMap propertiesInFile(const Arguments& arguments, const ConfigOptions& options) {
+  const bool isForClient = options.file == "command-config";
+  // The other files have separators, such as ", ".
+  const auto blanks = isForClient ? Properties::EndBlanks::Drop : Properties::EndBlanks::Keep;
+  for (const std::string_view option : {options.file, options.deprecatedFile}) {
+    if (!option.empty() && arguments.has(option)) return loadProperties(arguments.required(option), blanks);
+  }
+  return isForClient ? defaultProperties() : PropertyMap();
+}
+
 }  // namespace
 
 std::optional<net::Endpoint> parseEndpoint(std::string_view text) {
@@ -75,13 +114,7 @@ std::optional<net::Endpoint> parseEndpoint(std::string_view text) {
 
 bool isResolvable(const std::string& host) { return net::systemLookUp(host, 0).has_value(); }
 
-PropertyMap readPropertiesFile(const std::string& path) {
-  const auto file = Properties::load(path);
-  if (!file) throw std::runtime_error(file.error().context());
-  PropertyMap properties;
-  for (const auto& entry : file->entries()) properties[entry.key] = entry.value;
-  return properties;
-}
+PropertyMap readPropertiesFile(const std::string& path) { return loadProperties(path, Properties::EndBlanks::Drop); }
 
 PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& options) {
   warnDeprecated(arguments, options.deprecatedFile, options.file);
@@ -90,10 +123,7 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
        {std::pair(options.file, options.deprecatedFile), std::pair(options.properties, options.deprecatedProperties)})
     if (!current.empty() && !old.empty() && arguments.has(current) && arguments.has(old))
       throw UsageError(fmt::format("Options --{} and --{} cannot be specified together.", current, old));
-  PropertyMap properties;
-  for (const std::string_view option : {options.file, options.deprecatedFile}) {
-    if (!option.empty() && arguments.has(option)) properties = readPropertiesFile(arguments.required(option));
-  }
+  PropertyMap properties = propertiesInFile(arguments, options);
   for (const std::string_view option : {options.properties, options.deprecatedProperties}) {
     if (option.empty()) continue;
     for (auto& [key, value] : parsePairs(arguments.all(option))) properties[key] = std::move(value);
@@ -137,8 +167,7 @@ Config unresolvedConfig(PropertyMap properties, ClientKind kind) {
 }
 
 void mergeBootstrap(PropertyMap& properties, const Arguments& arguments) {
-  const char* const variable = std::getenv("KLAMM_BOOTSTRAP");
-  mergeOption(properties, arguments, "bootstrap-server", "bootstrap.servers", variable != nullptr ? variable : "");
+  mergeOption(properties, arguments, "bootstrap-server", "bootstrap.servers", variable("KLAMM_BOOTSTRAP"));
   if (!properties.contains("bootstrap.servers"))
     throw UsageError("--bootstrap-server must be specified, or KLAMM_BOOTSTRAP must be set");
 }
@@ -153,9 +182,9 @@ PropertyMap quickProperties(const Arguments& arguments, std::string_view clientI
   PropertyMap properties = readProperties(
       arguments,
       {.file = "command-config", .deprecatedFile = "", .properties = "command-property", .deprecatedProperties = ""});
-  const char* const variable = std::getenv("KLAMM_BOOTSTRAP");
+  const std::string servers = variable("KLAMM_BOOTSTRAP");
   mergeOption(properties, arguments, "bootstrap-server", "bootstrap.servers",
-              variable != nullptr && *variable != 0 ? variable : "localhost:9092");
+              servers.empty() ? "localhost:9092" : servers);
   properties.try_emplace("client.id", clientId);
   return properties;
 }

@@ -34,7 +34,8 @@ using PropertyMap = std::map<std::string, std::string, std::less<>>;
 /// Reads a .properties file without checking its values. Throws if it cannot be read.
 [[nodiscard]] PropertyMap readPropertiesFile(const std::string& path);
 
-/// Reads both kinds of options; single properties override the file. Throws UsageError if the file is given twice.
+/// Reads both kinds of options; single properties override the file. KLAMM_CONFIG is the default of --command-config.
+/// Throws UsageError if the file is given twice.
 [[nodiscard]] PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& options);
 
 /// Builds a client configuration that prints warnings to standard error. Throws if no bootstrap server resolves.
@@ -59,11 +60,12 @@ inline constexpr Option kQuickBootstrap = {.name = "bootstrap-server",
                                                "client settings, then to KLAMM_BOOTSTRAP, "
                                                "then to localhost:9092.",
                                            .letter = 'b'};
-inline constexpr Option kQuickConfig = {.name = "command-config",
-                                        .takes = Takes::Value,
-                                        .value = "FILE",
-                                        .help = "Client settings, such as a login, as a .properties file.",
-                                        .letter = 'F'};
+inline constexpr Option kQuickConfig = {
+    .name = "command-config",
+    .takes = Takes::Value,
+    .value = "FILE",
+    .help = "Client settings, such as a login, as a .properties file. Defaults to KLAMM_CONFIG.",
+    .letter = 'F'};
 inline constexpr Option kQuickProperty = {.name = "command-property",
                                           .takes = Takes::Value,
                                           .value = "KEY=VALUE",

@@ -120,7 +120,7 @@ std::optional<std::string_view> LineParser::cut(bool enabled, std::string_view l
   const std::size_t at = line.find(separator, begin);
   if (at != std::string_view::npos) return line.substr(begin, at - begin);
   if (ignoreError_) return std::nullopt;
-  throw LineError(fmt::format("No {} found on line number {}: '{}'", name, lineNumber_, line));
+  throw LineError(fmt::format("No {} found on line number {}", name, lineNumber_));
 }
 
 void LineParser::parseHeaders(std::string_view text) {
@@ -128,7 +128,7 @@ void LineParser::parseHeaders(std::string_view text) {
     const std::size_t at = pair.find(headersKeySeparator_);
     if (at == std::string_view::npos) {
       if (!ignoreError_)
-        throw LineError(fmt::format("No header key separator found in pair '{}' on line number {}", pair, lineNumber_));
+        throw LineError(fmt::format("No header key separator found in a pair on line number {}", lineNumber_));
       headers_.push_back({pair, std::nullopt});
       continue;
     }

@@ -18,9 +18,12 @@
 
 namespace klamm::tools {
 
+/// The largest line or record that a tool makes room for.
+inline constexpr std::size_t kMaxLineBytes = std::size_t{256} << 20U;
+
 struct LineRules {
-  bool onlyLineFeed = false;         ///< \r is data, as it is for kcat
-  std::size_t maxLength = SIZE_MAX;  ///< LineReader throws LineError instead of buffering more
+  bool onlyLineFeed = false;              ///< \r is data, as it is for kcat
+  std::size_t maxLength = kMaxLineBytes;  ///< LineReader throws LineError instead of buffering more
 };
 
 /// Splits a source into lines. As in Java's BufferedReader, a line ends with \n, \r, \r\n or the end of the input.
@@ -83,6 +86,9 @@ class LineParser {
   /// Throws LineError with the line number, unless ignore.error is set. The result points into `line` and is valid
   /// until the next call.
   [[nodiscard]] LineRecord parse(std::string_view line);
+  /// Returns true if parse() would refuse a blank line.
+  [[nodiscard]] bool needsSeparator() const noexcept { return (parseKey_ || parseHeaders_) && !ignoreError_; }
+  void skipLine() noexcept { ++lineNumber_; }
   [[nodiscard]] std::uint64_t lineNumber() const noexcept { return lineNumber_; }
 
  private:

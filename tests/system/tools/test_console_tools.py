@@ -72,7 +72,7 @@ class ToolsTest(SystemTest):
     def test_a_line_without_its_key_stops_the_producer_with_the_line_number(self):
         done = self.produce("keyless", b"a\tb\nnokey\nc\td\n", "--reader-property", "parse.key=true", check=False)
         self.assertEqual(done.returncode, 1)
-        self.assertIn(b"No key separator found on line number 2: 'nokey'", done.stderr)
+        self.assertIn(b"No key separator found on line number 2\n", done.stderr)
         self.assertEqual(self.consume("keyless", "--max-messages", "1"), b"b\n")
 
     def test_a_partition_is_read_from_an_offset(self):

@@ -75,7 +75,7 @@ TEST(LineParser, TheKeyEndsAtTheFirstSeparator) {
   const PropertyMap properties{{"parse.key", "true"}, {"key.separator", "::"}};
   EXPECT_EQ(parsed(properties, "k::v::w"), "|k|v::w");
   EXPECT_EQ(parsed(properties, "::"), "||");
-  EXPECT_EQ(parsed(properties, "nokey"), "No key separator found on line number 1: 'nokey'");
+  EXPECT_EQ(parsed(properties, "nokey"), "No key separator found on line number 1");
 }
 
 TEST(LineParser, IgnoreErrorTreatsALineWithoutASeparatorAsAValue) {
@@ -95,8 +95,8 @@ TEST(LineParser, HeadersFollowJavasRulesForEmptyFields) {
   EXPECT_EQ(parsed(properties, "h1:v1,h2:v2\tv"), "h1=v1;h2=v2;|~|v");
   EXPECT_EQ(parsed(properties, "h:a:b\tv"), "h=a:b;|~|v");
   EXPECT_EQ(parsed(properties, "h:v,\tv"), "h=v;|~|v");
-  EXPECT_EQ(parsed(properties, "\tv"), "No header key separator found in pair '' on line number 1");
-  EXPECT_EQ(parsed(properties, "none"), "No headers delimiter found on line number 1: 'none'");
+  EXPECT_EQ(parsed(properties, "\tv"), "No header key separator found in a pair on line number 1");
+  EXPECT_EQ(parsed(properties, "none"), "No headers delimiter found on line number 1");
 }
 
 TEST(LineParser, TheHeaderSeparatorIsARegularExpression) {
@@ -105,7 +105,7 @@ TEST(LineParser, TheHeaderSeparatorIsARegularExpression) {
   };
   EXPECT_EQ(parsed(with("\\|"), "a:1|b:2||\tv"), "a=1;b=2;|~|v");
   EXPECT_EQ(parsed(with(" *; *"), "a:1 ; b:2\tv"), "a=1;b=2;|~|v");
-  EXPECT_EQ(parsed(with("|"), "a:1|b:2\tv"), "No header key separator found in pair 'a' on line number 1");
+  EXPECT_EQ(parsed(with("|"), "a:1|b:2\tv"), "No header key separator found in a pair on line number 1");
 }
 
 TEST(LineParser, RejectsAmbiguousSeparators) {

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <thread>
 
+#include "base/read_text.h"
 #include "common/client_config.h"
 #include "common/line_reader.h"
 #include "common/producer_keys.h"
@@ -138,7 +139,13 @@ void sendLines(LineProducer& producer, LineReader& lines, LineParser& parser, sc
   Progress progress("sent");
   while (const auto line = lines.next()) {
     if (deliveries.shouldGiveUp() || stop.stopped() != 0) break;
-    const LineRecord parsed = parser.parse(*line);
+    const std::string_view text = parser.lineNumber() == 0 ? withoutByteOrderMark(*line) : *line;
+    // A blank line is an empty record only where it can be one.
+    if (text.empty() && (encoder != nullptr || parser.needsSeparator())) {
+      parser.skipLine();
+      continue;
+    }
+    const LineRecord parsed = parser.parse(text);
     LineProducer::Record record{.topic = topic, .key = parsed.key, .value = parsed.value, .headers = parsed.headers};
     if (encoder != nullptr) encodeLine(*encoder, record, parser.lineNumber());
     if (sync) {

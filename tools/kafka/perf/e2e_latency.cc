@@ -10,6 +10,7 @@
 #include <random>
 
 #include "common/client_config.h"
+#include "common/line_reader.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/perf/latency_histogram.h"
@@ -68,7 +69,11 @@ class RandomRecords {
         valueSize_(numberAtLeast(arguments, "record-size", 0)),
         headers_(numberAtLeast(arguments, "num-headers", 0)),
         headerKeySize_(numberAtLeast(arguments, "record-header-key-size", 0)),
-        headerValueSize_(numberAtLeast(arguments, "record-header-size", -1)) {}
+        headerValueSize_(numberAtLeast(arguments, "record-header-size", -1)) {
+    const double header = 1.0 * headerKeySize_ + headerValueSize_ + sizeof(Header);
+    if (headers_ * header + keySize_ + valueSize_ > kMaxLineBytes)
+      throw UsageError(fmt::format("a record's key, value and headers must have at most {} bytes", kMaxLineBytes));
+  }
 
   LatencyRecord next() {
     LatencyRecord record{.topic = topic_, .key = letters(keySize_), .value = letters(valueSize_)};

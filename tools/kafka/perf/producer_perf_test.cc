@@ -6,10 +6,14 @@
 
 #include <algorithm>
 #include <random>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/read_file.h"
+#include "base/read_text.h"
 #include "common/client_config.h"
+#include "common/line_reader.h"
+#include "common/name_pattern.h"
 #include "common/terminal.h"
 #include "kafka/perf/latency_histogram.h"
 #include "kafka/perf/print_metrics.h"
@@ -25,7 +29,7 @@ constexpr Option kProducerPerfOptions[] = {
     {"throughput", Takes::Value, "N", "Records per second, approximately; -1: no limit. Required."},
     {"record-size", Takes::Value, "BYTES", "Each value has this many random capital letters."},
     {"payload-file", Takes::Value, "FILE", "Values picked at random from the lines of a text file."},
-    {"payload-delimiter", Takes::Value, "TEXT", "The line delimiter of the payload file (default \\n)."},
+    {"payload-delimiter", Takes::Value, "REGEX", "What separates the values in the payload file (default \\r?\\n)."},
     {"payload-monotonic", Takes::Nothing, "", "The values are the numbers 0, 1, 2, ..."},
     {"command-property", Takes::Value, "KEY=VALUE ...", "Producer settings."},
     {"command-config", Takes::Value, "FILE", "A .properties file with producer settings."},
@@ -50,7 +54,7 @@ class PayloadGenerator {
       throw UsageError("Exactly one of --record-size, --payload-file and --payload-monotonic is required.");
     if (size) fillWithLetters(*size);
     if (arguments.has("payload-file"))
-      readLines(arguments.required("payload-file"), arguments.textOr("payload-delimiter", "\\n"));
+      readLines(arguments.required("payload-file"), arguments.textOr("payload-delimiter", "\\r?\\n"));
   }
 
   /// Returns the value of record `n`, which is valid until the next call.
@@ -83,23 +87,23 @@ class PayloadGenerator {
   }
   void fillWithLetters(std::int32_t size) {
     if (size <= 0) throw UsageError("--record-size must be greater than 0");
+    if (std::cmp_greater(size, kMaxLineBytes))
+      throw UsageError(fmt::format("--record-size must be at most {}", kMaxLineBytes));
     size_ = size;
     std::uniform_int_distribution<int> letter('A', 'Z');
     letters_.resize(kLetters + 2 * static_cast<std::size_t>(size));
     for (char& c : letters_) c = static_cast<char>(letter(random_));
   }
-  void readLines(const std::string& path, std::string delimiter) {
-    if (delimiter == "\\n") delimiter = "\n";
-    if (delimiter.empty()) throw UsageError("--payload-delimiter is empty");
+  void readLines(const std::string& path, const std::string& regex) {
+    const NamePattern delimiter(regex);
+    if (!delimiter.error().empty() || delimiter.matches(""))
+      throw UsageError(
+          "--payload-delimiter must be a regular expression that matches some text, such as \\| for a bar");
     auto text = readFile(path, ErrorCode::IoFailed, /*maxMiB=*/2048);
     if (!text) throw UsageError(text.error().context());
     letters_ = *std::move(text);
-    if (letters_.empty()) throw UsageError("File does not contain any data: " + path);
-    for (std::size_t at = 0; at < letters_.size();) {
-      const std::size_t end = std::min(letters_.find(delimiter, at), letters_.size());
-      lines_.push_back(std::string_view(letters_).substr(at, end - at));
-      at = end + delimiter.size();
-    }
+    lines_ = delimiter.split(withoutByteOrderMark(letters_));
+    if (letters_.empty() || lines_.empty()) throw UsageError("File does not contain any data: " + path);
     say(fmt::format("Number of records read: {}", lines_.size()));
     picked_ = lines_.data();
     static_cast<void>(nextLine());
