@@ -254,6 +254,10 @@ TEST(ProtobufFormat, JudgesChanges) {
                  {{"n.proto", proto("message N { optional N next = 1; optional " + type + " a = 2; }")->serialized()}});
   };
   EXPECT_EQ(verdict(importing("bytes"), importing("string")), "OK");
+  const auto moved = proto("import 'p.proto'; message M { optional p.N n = 1; }",
+                           {{"p.proto", "package p; message N { optional string a = 2; }"}});
+  EXPECT_EQ(verdict(moved, importing("bytes")), "OK");
+  EXPECT_THAT(verdict(moved, importing("bool")), HasSubstr("p.N.a: field 2 is bool"));
   EXPECT_THAT(verdict(importing("bool"), importing("string")), HasSubstr("N.a"));
 }
 

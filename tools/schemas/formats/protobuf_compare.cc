@@ -36,6 +36,12 @@ Field::Type familyOf(const Field& field) {
   }
 }
 
+/// A field's type may move to another package, if its fields stay compatible.
+std::string_view nameInPackage(const pb::Descriptor& type) {
+  const std::string_view package = type.file()->package();
+  return std::string_view(type.full_name()).substr(package.empty() ? 0 : package.size() + 1);
+}
+
 class ProtoComparison {
  public:
   std::vector<std::string> run(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
@@ -109,7 +115,7 @@ class ProtoComparison {
     const pb::Descriptor* read = reader.message_type();
     const pb::Descriptor* written = writer.message_type();
     const bool isRenamed =
-        read && written && read->full_name() != written->full_name() && !(reader.is_map() && writer.is_map());
+        read && written && nameInPackage(*read) != nameInPackage(*written) && !(reader.is_map() && writer.is_map());
     if (familyOf(reader) != familyOf(writer) || isRenamed)
       report(reader.full_name(), fmt::format("field {} is {} for the writer, but {} for the reader", reader.number(),
                                              typeOf(writer), typeOf(reader)));
