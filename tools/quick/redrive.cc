@@ -9,10 +9,12 @@
 #include <memory>
 #include <utility>
 
+#include "base/clock.h"
 #include "common/java_text.h"
 #include "common/terminal.h"
 #include "inspect/record_filter.h"
 #include "processing/error_headers.h"
+#include "quick/lasting_commit.h"
 #include "quick/redrive_progress.h"
 #include "quick/redrive_settings.h"
 #include "schemas/decoder.h"
@@ -29,8 +31,8 @@ constexpr Option kRedriveOptions[] = {
      "Send the records to this topic instead, such as one group's retry topic. Without --origin, send those of any "
      "origin."},
     {"from-beginning", Takes::Nothing, "",
-     "Start at the first record. Without stored progress, a run needs this, --since or --offset, and then repeats what "
-     "was sent from there before the progress expired."},
+     "Start at the first record. Without stored progress, records older than 7 days need this, --since or --offset, "
+     "because they may have been sent before."},
     {"since", Takes::Value, "TIME", "Only records of this age (10m, 7d) or time (2026-03-01T12:00:00Z), or newer."},
     {"until", Takes::Value, "TIME", "Only records before this time. Takes the same forms as --since."},
     {"offset", Takes::Value, "OFFSET", "Start at this offset of each partition.", 'o'},
@@ -47,6 +49,9 @@ constexpr Option kRedriveOptions[] = {
 
 /// Brokers accept 4,096 bytes by default. The rest is for the gaps that failed sends leave.
 constexpr std::size_t kMaxProgressBytes = 3500;
+
+/// The default of offsets.retention.minutes.
+constexpr Millis kOffsetRetention = std::chrono::days(7);
 
 using DeadLetter = inspect::RecordView;
 
@@ -92,6 +97,7 @@ class Redriver {
       attempt(stop, [&] { takeRecords(progress); });
       commitAcknowledged(stop);
     }
+    keepProgress(stop.stopped() != 0 ? kTimeoutAfterSignal : std::chrono::seconds(10));
   }
 
   void interrupt() {
@@ -204,15 +210,34 @@ class Redriver {
     dropFinishedPartitions();
   }
 
-  /// Progress that has expired leaves no trace, so a first run looks the same.
+  /// An ordinary commit expires long before the dead letters, and the next run could not tell what was sent.
+  void keepProgress(Millis timeout) {
+    if (saved_.empty() || hasRival_) return;
+    const Config config = unresolvedConfig(settings_.properties, ClientKind::Consumer);
+    if (const Status kept = commitLastingly(config, settings_.group, saved_, timeout); !kept)
+      say("Warning: the progress will expire like any group's offsets: " + kept.error().message());
+  }
+
+  /// Returns the end of the records that are old enough for their progress to have expired, as that of a crashed run
+  /// or a reset does. It leaves no trace, so a first run looks the same.
+  std::map<TopicPartition, std::int64_t> endsOfOldRecords(std::map<TopicPartition, std::int64_t> ends) {
+    std::map<TopicPartition, std::int64_t> times;
+    for (const auto& [partition, end] : ends) times[partition] = systemClock().wallMillis() - kOffsetRetention.count();
+    for (const auto& [partition, recent] : consumer_.offsetsForTimes(times)) {
+      if (recent) ends[partition] = std::min(ends[partition], recent->offset);
+    }
+    return ends;
+  }
+
   void loadProgress(const std::map<TopicPartition, std::int64_t>& firsts,
                     const std::map<TopicPartition, std::int64_t>& ends) {
     const OffsetMap committed = consumer_.committed(consumer_.assignment());
+    const auto old = committed.size() < firsts.size() ? endsOfOldRecords(ends) : ends;
     bool isMissing = false;
     for (const auto& [partition, first] : firsts) {
       const auto found = committed.find(partition);
-      isMissing |= found == committed.end() && first < ends.at(partition);
-      RedriveProgress progress = found == committed.end() ? RedriveProgress(first, ends.at(partition))
+      isMissing |= found == committed.end() && first < old.at(partition);
+      RedriveProgress progress = found == committed.end() ? RedriveProgress(first, old.at(partition))
                                                           : RedriveProgress::fromCommit(found->second);
       if (progress.offset() < first && !progress.isUncertain(first - 1))
         say(fmt::format("Warning: offsets {} to {} of {} were deleted before they were sent back.", progress.offset(),
@@ -223,8 +248,8 @@ class Redriver {
     takesUncertain_ = settings_.hasStart || isMissing;
     if (!isMissing || settings_.hasStart) return;
     const std::string problem = fmt::format(
-        "group '{}' has no progress for '{}'. Either this is the first run, or the broker has forgotten what was sent, "
-        "by default after 7 days. Say where to start: --from-beginning, --since TIME or --offset OFFSET",
+        "group '{}' has no progress for '{}', whose records are over 7 days old. Either this is the first run, or the "
+        "broker has forgotten what was sent. Say where to start: --from-beginning, --since TIME or --offset OFFSET",
         settings_.group, settings_.topic);
     if (!settings_.isDryRun) throw std::runtime_error(problem);
     say("Note: " + problem);
@@ -298,7 +323,9 @@ class Redriver {
     const OffsetMap committed = consumer_.committed(consumer_.assignment());
     for (const auto& [number, progress] : planned) {
       const TopicPartition partition{settings_.topic, number};
-      if (const auto found = committed.find(partition); found == committed.end() || found->second != saved_[partition])
+      const auto found = committed.find(partition);
+      hasRival_ = found == committed.end() || found->second != saved_[partition];
+      if (hasRival_)
         throw std::runtime_error(fmt::format(
             "the progress of group '{}' has changed meanwhile; is another redrive running?", settings_.group));
       if (progress.toCommit().metadata.size() > std::max(kMaxProgressBytes, saved_[partition].metadata.size()))
@@ -415,6 +442,7 @@ class Redriver {
   OffsetMap saved_;  ///< this run's last commits
   std::map<std::int32_t, Unread> unread_;
   bool takesUncertain_ = false;
+  bool hasRival_ = false;  ///< someone else has changed the progress
   std::vector<Delivery> deliveries_;
   std::vector<std::string> failures_;
   std::int64_t count_ = 0;  ///< acknowledged, or listed in a dry run
@@ -439,7 +467,7 @@ extern const Command kRedriveCommand = {
     .usage = "--bootstrap-server HOST:PORT --topic NAME (--origin NAME | --to NAME | --dry-run) [options]",
     .examples =
         "  klamm redrive -b localhost:9092 --topic orders.dlq --dry-run\n"
-        "  klamm redrive -b localhost:9092 --topic orders.dlq --origin orders --from-beginning\n"
+        "  klamm redrive -b localhost:9092 --topic orders.dlq --origin orders\n"
         "  klamm redrive -b localhost:9092 --topic orders.dlq --origin orders --since 2h --grep 'timed out'\n"
         "  klamm redrive -b localhost:9092 --topic orders.dlq --to orders.billing.retry-60000\n",
     .options = kRedriveOptions,

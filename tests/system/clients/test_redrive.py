@@ -35,7 +35,7 @@ class RedriveTest(harness.SystemTest):
         self.wire = self.enterContext(self.broker.connect())
         self.wire.create_topics([self.topic], 3)
         self.wire.create_topics([self.dead])
-        self.defaults = ["--origin", self.topic, "--from-beginning"]
+        self.defaults = ["--origin", self.topic]
 
     def letter(self, value, key=None, headers=(), **errors):
         errors = {"topic": self.topic, "partition": 0} | errors
@@ -130,8 +130,7 @@ class RedriveTest(harness.SystemTest):
         self.write(self.letter("a", offset=7, group="billing", message="bad\n\x1b[2J"), (None, "b", []))
         self.defaults = []
         lines = [f"{self.dead}-0@0\t{self.topic}-0@7\tbilling\tbad\\x0A\\x1B[2J", f"{self.dead}-0@1\t?-?@?\t?\t?"]
-        *listed, note, summary = self.redrive("--dry-run").splitlines()
-        self.assertIn("has no progress", note)
+        *listed, summary = self.redrive("--dry-run").splitlines()
         self.assertEqual((listed, summary), (lines, "Listed 2 records."))
         self.assertEqual((self.values(), self.committed()), ([], -1))
 
@@ -213,25 +212,39 @@ class RedriveTest(harness.SystemTest):
         self.redrive()
         self.assertEqual(self.values(), ["c"])
 
-    def test_nothing_is_repeated_after_the_progress_has_expired(self):
+    def test_the_progress_outlasts_the_retention_of_offsets(self):
         with cluster_tool("-n", 1, "--fault-port", 0) as cluster:
 
-            def tool(line, check=True):
-                done = run(BIN / "klamm", *line.split(), "-b", cluster["bootstrap"], check=check)
+            def tool(line):
+                done = run(BIN / "klamm", *line.split(), "-b", cluster["bootstrap"])
                 return (done.stdout + done.stderr).decode()
 
             for topic in "shop", "dead":
                 tool(f"topics --create --topic {topic} --config retention.ms=-1")
             redrive = "redrive --topic dead --to shop"
             tool("send dead first")
-            tool(f"{redrive} --from-beginning")
+            tool(redrive)
             read_url(cluster["faults"], "advance 8d")
             tool("send dead second")
-            self.assertIn("error: group 'klamm-redrive' has no progress", tool(redrive, check=False))
-            tool(f"{redrive} --offset 1")
-            tool("send dead third")
-            self.assertIn("Sent 1 record.\nLeft 1 record from before", tool(redrive))
-            self.assertEqual(tool("tail shop").split(), ["first", "second", "third"])
+            tool(redrive)
+            self.assertEqual(tool("tail shop").split(), ["first", "second"])
+
+    def test_old_records_without_progress_need_a_start(self):
+        kept = "--alter", "--topic", self.dead, "--add-config", "retention.ms=-1"
+        klamm("configs", "-b", self.broker.bootstrap, *kept)
+        self.defaults = ["--to", self.topic]
+
+        def send(value, days_ago=0):
+            record = dict(key="k", value=value, timestamp=now_ms() - days_ago * 86_400_000)
+            klamm("send", self.dead, "-b", self.broker.bootstrap, "--json", data=json.dumps(record).encode())
+
+        send("first", days_ago=8)
+        send("second")
+        self.assertIn("error: group 'klamm-redrive' has no progress", self.redrive(code=1))
+        self.redrive("--offset", 1)
+        send("third")
+        self.assertIn("Sent 1 record.\nLeft 1 record from before", self.redrive())
+        self.assertEqual(self.values(), ["second", "third"])
 
     def test_a_run_stops_if_another_changes_the_progress(self):
         tool, process = self.start_slow_run()
