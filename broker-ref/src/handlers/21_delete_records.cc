@@ -3,7 +3,8 @@
 // * -1 stands for the high watermark; an offset above it is OFFSET_OUT_OF_RANGE
 // * Returns POLICY_VIOLATION for a topic whose only cleanup policy is compaction
 // * A partition that is named twice is listed once, and only its last offset counts
-// * The response waits until all in-sync replicas have advanced their log start offset
+// * The response waits until all in-sync replicas have saved their new log start offset
+// * NOT_ENOUGH_REPLICAS and KAFKA_STORAGE_ERROR mean that the records are hidden, but could come back
 
 #include "protocol/21_delete_records.h"
 

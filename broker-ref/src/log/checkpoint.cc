@@ -3,7 +3,9 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "log/segment.h"
 
@@ -54,11 +56,12 @@ std::optional<std::vector<std::vector<std::string_view>>> parseCheckpoint(std::s
   return rows;
 }
 
-std::map<std::string, std::int64_t> readOffsetCheckpoint(Disk& disk, const std::string& path) {
+Result<std::map<std::string, std::int64_t>> readOffsetCheckpoint(Disk& disk, const std::string& path) {
   std::map<std::string, std::int64_t> offsets;
-  const auto text = disk.readText(path);
-  if (!text) return offsets;
-  const auto rows = parseCheckpoint(*text, 3);
+  KLAMM_TRY_ASSIGN(const bool exists, disk.exists(path));
+  if (!exists) return offsets;
+  KLAMM_TRY_ASSIGN(const std::string text, disk.readText(path));
+  const auto rows = parseCheckpoint(text, 3);
   if (!rows) return offsets;
   for (const auto& row : *rows) {
     const auto offset = parseNumber(row[2]);
@@ -66,6 +69,13 @@ std::map<std::string, std::int64_t> readOffsetCheckpoint(Disk& disk, const std::
     offsets[fmt::format("{}-{}", row[0], row[1])] = *offset;
   }
   return offsets;
+}
+
+std::int64_t OffsetCheckpoint::offsetOf(std::string_view topic, std::int32_t partition) const {
+  const auto nameOf = [this](const Row& row) { return std::pair(std::string_view(topics_[row.topic]), row.partition); };
+  const std::pair name(topic, partition);
+  const auto found = std::ranges::lower_bound(rows_, name, {}, nameOf);
+  return found != rows_.end() && nameOf(*found) == name ? found->offset : 0;
 }
 
 std::string OffsetCheckpoint::text() const {

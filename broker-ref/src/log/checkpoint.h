@@ -28,8 +28,8 @@ namespace klamm::broker::log {
                                                                                         std::size_t columns);
 
 /// Reads a checkpoint of "topic partition offset" rows, keyed by "topic-partition". A missing or damaged file counts as
-/// empty, since its content can be recomputed.
-[[nodiscard]] std::map<std::string, std::int64_t> readOffsetCheckpoint(Disk& disk, const std::string& path);
+/// empty. Fails if the file cannot be read, because it may be intact and the only record of a deletion.
+[[nodiscard]] Result<std::map<std::string, std::int64_t>> readOffsetCheckpoint(Disk& disk, const std::string& path);
 
 /// The rows of such a file. Collecting and comparing them is cheap, so only text() needs to run off the loop.
 /// Threading: value type.
@@ -39,6 +39,8 @@ class OffsetCheckpoint {
     if (topics_.empty() || topics_.back() != topic) topics_.push_back(topic);
     rows_.push_back({static_cast<std::uint32_t>(topics_.size() - 1), partition, offset});
   }
+  /// Returns a partition's offset, or 0. The rows must have been added in order.
+  [[nodiscard]] std::int64_t offsetOf(std::string_view topic, std::int32_t partition) const;
   [[nodiscard]] std::string text() const;
   bool operator==(const OffsetCheckpoint&) const = default;
 

@@ -45,9 +45,11 @@ struct Checkpointer::Contents {
 };
 
 Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log)
-    : disk_(disk), directories_(directories), logs_(logs), log_(std::move(log)) {
+    : disk_(disk), directories_(directories), logs_(logs), log_(std::move(log)) {}
+
+Status Checkpointer::load() {
   std::set<TopicPartition> listed;
-  for (LogDirectory& directory : directories_.all()) read(directory, listed);
+  for (LogDirectory& directory : directories_.all()) KLAMM_TRY(read(directory, listed));
   for (const auto& [partition, orphan] : orphans_)
     if (listed.insert(partition).second) adopt(partition, orphan.offsets);
   // A clean shutdown lists every partition. Any other was moved here from a directory whose state is unknown.
@@ -58,6 +60,7 @@ Checkpointer::Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs
       directory.cleanEpoch = -1;
     }
   }
+  return {};
 }
 
 /// A moved partition keeps its offsets. Otherwise deleted records would reappear.
@@ -75,9 +78,10 @@ void Checkpointer::noteLostPartitions() {
     directories_.lost().try_emplace(partition, orphan.directory->id);
 }
 
-void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& listed) {
-  const auto readFile = [&](const char* file, auto field) {
-    for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + file)) {
+Status Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& listed) {
+  const auto readFile = [&](const char* file, auto field) -> Status {
+    KLAMM_TRY_ASSIGN(const auto rows, readOffsetCheckpoint(disk_, directory.path + file));
+    for (const auto& [name, offset] : rows) {
       const auto partition = partitionOfDirectory(name);
       if (!partition) continue;
       if (partition->topic == kMetadataLogTopic && &directory == &directories_.metadata())
@@ -94,17 +98,18 @@ void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& liste
       Orphan& orphan = orphans_.try_emplace(*partition, Orphan{&directory}).first->second;
       orphan.offsets.*field = offset;
     }
+    return {};
   };
-  readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint);
-  readFile(kStartOffsets, &CheckpointedOffsets::logStart);
-  readFile(kHighWatermarks, &CheckpointedOffsets::highWatermark);
-  readCleanerOffsets(directory);
-  readHistories(directory);
+  KLAMM_TRY(readFile(kRecoveryPoints, &CheckpointedOffsets::recoveryPoint));
+  KLAMM_TRY(readFile(kStartOffsets, &CheckpointedOffsets::logStart));
+  KLAMM_TRY(readFile(kHighWatermarks, &CheckpointedOffsets::highWatermark));
+  KLAMM_TRY(readCleanerOffsets(directory));
+  return readHistories(directory);
 }
 
-void Checkpointer::readHistories(LogDirectory& directory) {
-  auto replaced = readOffsetCheckpoint(disk_, directory.path + kReplacedOffsets);
-  const auto gone = readOffsetCheckpoint(disk_, directory.path + kDeletionOffsets);
+Status Checkpointer::readHistories(LogDirectory& directory) {
+  KLAMM_TRY_ASSIGN(auto replaced, readOffsetCheckpoint(disk_, directory.path + kReplacedOffsets));
+  KLAMM_TRY_ASSIGN(const auto gone, readOffsetCheckpoint(disk_, directory.path + kDeletionOffsets));
   directory.hasCleanerCheckpoint |= !gone.empty();
   for (auto& [partition, offsets] : directory.partitions) {
     if (!offsets.highWatermark) continue;
@@ -115,13 +120,14 @@ void Checkpointer::readHistories(LogDirectory& directory) {
     offsets.history = CompactionHistory{.replacedBelow = end,
                                         .deletionsGoneBelow = end == replaced[name] ? saved : std::max(saved, end)};
   }
+  return {};
 }
 
 /// Apache Kafka can leave entries of removed partitions in this file, so they are no evidence of a lost directory.
-void Checkpointer::readCleanerOffsets(LogDirectory& directory) {
-  directory.hasCleanerCheckpoint = disk_.exists(directory.path + kCleanerOffsets).value_or(true);
-  if (!directory.hasCleanerCheckpoint) return;
-  for (const auto& [name, offset] : readOffsetCheckpoint(disk_, directory.path + kCleanerOffsets)) {
+Status Checkpointer::readCleanerOffsets(LogDirectory& directory) {
+  KLAMM_TRY_ASSIGN(directory.hasCleanerCheckpoint, disk_.exists(directory.path + kCleanerOffsets));
+  KLAMM_TRY_ASSIGN(const auto rows, readOffsetCheckpoint(disk_, directory.path + kCleanerOffsets));
+  for (const auto& [name, offset] : rows) {
     const auto partition = partitionOfDirectory(name);
     if (!partition) continue;
     if (const auto found = directory.partitions.find(*partition); found != directory.partitions.end())
@@ -129,6 +135,7 @@ void Checkpointer::readCleanerOffsets(LogDirectory& directory) {
     else
       noteRemoved(directory, *partition);
   }
+  return {};
 }
 
 void Checkpointer::noteRemoved(const LogDirectory& directory, const TopicPartition& partition) {
@@ -256,8 +263,32 @@ void Checkpointer::saveDirectory(LogDirectory& directory, Done done) {
   directory.worker->run([pending, disk = &disk_] { return pending->contents.write(*disk); }, lifetime_.guard(finish));
 }
 
+void Checkpointer::saveSoon(LogDirectory& directory, Done done) {
+  Files& files = files_[&directory];
+  if (!files.waiting) files.waiting.emplace();
+  if (done) files.waiting->push_back(std::move(done));
+  if (!files.isSharedSaveRunning) startSharedSave(directory);
+}
+
+void Checkpointer::startSharedSave(LogDirectory& directory) {
+  Files& files = files_[&directory];
+  files.isSharedSaveRunning = files.waiting.has_value();
+  if (!files.isSharedSaveRunning) return;
+  saveDirectory(directory, [this, &directory, waiting = *std::exchange(files.waiting, std::nullopt)]() mutable {
+    for (Done& done : waiting) done();
+    startSharedSave(directory);
+  });
+}
+
+std::int64_t Checkpointer::savedStart(const LogDirectory& directory, const TopicPartition& partition) const {
+  const auto found = files_.find(&directory);
+  return found == files_.end() ? 0 : found->second.savedStarts.offsetOf(partition.topic, partition.partition);
+}
+
 void Checkpointer::noteSaved(const LogDirectory& directory, const Contents& contents) {
   Files& files = files_[&directory];
+  if (const auto starts = contents.files.find(directory.path + kStartOffsets); starts != contents.files.end())
+    files.savedStarts = starts->second;
   if (contents.number == files.collected)
     for (const auto& [path, rows] : contents.files) files.saved[path] = rows;
   for (const auto& [partition, removal] : contents.without) {

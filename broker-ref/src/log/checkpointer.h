@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "base/inline_function.h"
 #include "base/lifetime.h"
@@ -23,8 +25,9 @@ class Checkpointer {
   using Done = InlineFunction<void(), 64>;
   using Filter = std::function<bool(const LogDirectory&)>;
 
-  /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
   Checkpointer(Disk& disk, DirectorySet& directories, const OpenLogs& logs, Log log);
+  /// Reads the checkpoints into LogDirectory::partitions. Finds the partitions that were moved or taken away.
+  [[nodiscard]] Status load();
 
   /// Adds the partitions that were moved or taken away to DirectorySet::lost(). The directories must have their ids.
   void noteLostPartitions();
@@ -42,6 +45,10 @@ class Checkpointer {
   /// Writes the changed checkpoints of the chosen directories on their workers, then drops the segments below the saved
   /// log start offsets. Calls `done` on this thread, even after a failure; see LogDirectory::checkpointFailure.
   void save(const Filter& isChosen, Done done);
+  /// Like save(), for one directory. All calls that arrive during one such save share the next. `done` may be empty.
+  void saveSoon(LogDirectory& directory, Done done);
+  /// Returns the log start offset that this process has last saved for the partition, or 0.
+  [[nodiscard]] std::int64_t savedStart(const LogDirectory& directory, const TopicPartition& partition) const;
   /// Writes the changed checkpoints of every directory on this thread. Returns the first failure.
   [[nodiscard]] Status saveNow();
 
@@ -59,15 +66,19 @@ class Checkpointer {
     std::map<TopicPartition, std::uint64_t> stale;
     std::uint64_t collected = 0;                    ///< the number of calls to collect()
     std::map<std::string, OffsetCheckpoint> saved;  ///< by path, as they are on the disk
+    OffsetCheckpoint savedStarts;                   ///< unlike `saved`, it stays during a write
+    bool isSharedSaveRunning = false;               ///< see saveSoon()
+    std::optional<std::vector<Done>> waiting;       ///< set if another shared save must follow
   };
 
-  void read(LogDirectory& directory, std::set<TopicPartition>& listed);
-  void readCleanerOffsets(LogDirectory& directory);
-  void readHistories(LogDirectory& directory);
+  [[nodiscard]] Status read(LogDirectory& directory, std::set<TopicPartition>& listed);
+  [[nodiscard]] Status readCleanerOffsets(LogDirectory& directory);
+  [[nodiscard]] Status readHistories(LogDirectory& directory);
   void adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets);
   [[nodiscard]] Contents collect(LogDirectory& directory);
   void collectOffsets(LogDirectory& directory, Contents& all);
   void saveDirectory(LogDirectory& directory, Done done);
+  void startSharedSave(LogDirectory& directory);
   void noteSaved(const LogDirectory& directory, const Contents& contents);
   void dropHiddenSegments(const Contents& contents);
 

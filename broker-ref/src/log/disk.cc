@@ -221,7 +221,13 @@ class SystemDisk final : public Disk {
   }
   Status createDirectory(const std::string& path) override {
     std::error_code error;
-    fs::create_directories(path, error);
+    const fs::path parent = fs::path(path.substr(0, path.find_last_not_of('/') + 1)).parent_path();
+    if (!parent.empty()) fs::create_directories(parent, error);
+    // The metadata log has SCRAM's keys, which allow guessing passwords offline, and records would bypass their ACLs.
+    if (!error && ::mkdir(path.c_str(), S_IRWXU) != 0) {
+      const std::error_code reason(errno, std::generic_category());
+      if (!fs::is_directory(path, error)) error = reason;
+    }
     return reporter_->check("cannot create the directory", path, error);
   }
 

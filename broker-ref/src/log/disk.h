@@ -79,7 +79,7 @@ class Disk {
   [[nodiscard]] virtual Status remove(const std::string& path) = 0;
   /// Removes a directory recursively.
   [[nodiscard]] virtual Status removeAll(const std::string& path) = 0;
-  /// Creates a directory and its parents. Succeeds if it already exists.
+  /// Creates a directory that only this user can enter, and its parents. An existing directory keeps its mode.
   [[nodiscard]] virtual Status createDirectory(const std::string& path) = 0;
   /// Lists a directory's entries, sorted by name.
   [[nodiscard]] virtual Result<std::vector<DirectoryEntry>> list(const std::string& path) = 0;

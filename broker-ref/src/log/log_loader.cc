@@ -43,7 +43,9 @@ bool mayBeCompacted(const PartitionLog::OpenOptions& options, std::int64_t gapSt
   if (!options.config.compact || !options.disk->exists(progress).value_or(true)) return false;
   // If Kafka was the last to use the directory, its cleaner may have died before it recorded its progress.
   if (!options.disk->exists(logDirectory + "/.klamm_boot").value_or(false)) return true;
-  return gapStart < options.recoveryPoint || gapEnd <= readOffsetCheckpoint(*options.disk, progress)[options.name];
+  if (gapStart < options.recoveryPoint) return true;
+  auto cleaned = readOffsetCheckpoint(*options.disk, progress);
+  return !cleaned || gapEnd <= (*cleaned)[options.name];
 }
 
 }  // namespace

@@ -28,7 +28,9 @@ Result<std::unique_ptr<LogManager>> LogManager::open(const Options& options) {
   KLAMM_TRY_ASSIGN(DirectorySet directories,
                    DirectorySet::open(directoryOptions, options.directories, options.metadataDirectory));
   for (std::size_t i = 0; i < directories.all().size(); ++i) directories.all()[i].worker = &options.workerAt(i);
-  return std::unique_ptr<LogManager>(new LogManager(options, std::move(directories)));
+  std::unique_ptr<LogManager> manager(new LogManager(options, std::move(directories)));
+  KLAMM_TRY(manager->checkpointer_.load());
+  return manager;
 }
 
 LogManager::LogManager(const Options& options, DirectorySet directories)
@@ -236,6 +238,15 @@ void LogManager::saveCheckpointsOf(const LogDirectory* directory, Checkpointer::
 
 void LogManager::saveStaleCheckpoints(Checkpointer::Done done) {
   checkpointer_.save(std::bind_front(&Checkpointer::hasStaleEntries, &checkpointer_), std::move(done));
+}
+
+std::int64_t LogManager::savedLogStart(const TopicPartition& partition) const {
+  const OpenLog& open = logs_.at(partition);
+  return std::min(open.log->logStartOffset(), checkpointer_.savedStart(*open.directory, partition));
+}
+
+void LogManager::saveLogStart(const TopicPartition& partition, Checkpointer::Done done) {
+  checkpointer_.saveSoon(*logs_.at(partition).directory, std::move(done));
 }
 
 void LogManager::housekeep() {

@@ -113,6 +113,10 @@ class LogManager {
   void saveCheckpointsOf(const LogDirectory* directory, Checkpointer::Done done);
   /// Like saveCheckpoints(), but only for the directories that make hasStaleCheckpoint() true.
   void saveStaleCheckpoints(Checkpointer::Done done);
+  /// Returns the offset below which an open log's records stay deleted after a crash. It is at most the log start.
+  [[nodiscard]] std::int64_t savedLogStart(const TopicPartition& partition) const;
+  /// Like saveCheckpointsOf() an open log's directory, but many calls share one save. `done` may be empty.
+  void saveLogStart(const TopicPartition& partition, Checkpointer::Done done);
   /// Writes the checkpoints on this thread. Slow.
   [[nodiscard]] Status saveCheckpointsNow() { return checkpointer_.saveNow(); }
   /// Runs periodic work: syncs segments on the worker, expires producers, removes deleted files and saves checkpoints.

@@ -8,6 +8,7 @@
 #include <filesystem>
 
 #include "base/properties.h"
+#include "base/read_text.h"
 
 namespace klamm::broker::log {
 namespace {
@@ -28,7 +29,8 @@ Result<MetaProperties> parseMetaProperties(const std::string& text, const std::s
   const auto bad = [&path](std::string_view problem) {
     return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", path, problem));
   };
-  KLAMM_TRY_ASSIGN(const Properties properties, Properties::parse(text, path));
+  KLAMM_TRY_ASSIGN(const std::string checked, checkedText(text, path, ErrorCode::InvalidConfig));
+  KLAMM_TRY_ASSIGN(const Properties properties, Properties::parse(checked, path));
   const std::string* version = properties.find("version");
   if (version != nullptr && *version == "0")
     return bad("a broker with ZooKeeper has written this directory: use an empty directory or volume");

@@ -587,8 +587,8 @@ Status PartitionLog::forEachBatch(std::int64_t offset, const std::function<Statu
 Result<std::optional<TimestampAndOffset>> PartitionLog::offsetForTimestamp(std::int64_t timestamp) {
   if (failure_) return fail(failure_);
   for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
-    // Skip a segment whose records are all too old. One whose indexes cannot be opened is skipped too.
-    if (place->second->largestTimestamp() < timestamp) continue;
+    KLAMM_TRY_ASSIGN(const TimestampOffset largest, place->second->largestTimestamp());
+    if (largest.timestamp < timestamp) continue;
     // The segment's matching records may all be below the log start offset. The search then goes on in the next one.
     KLAMM_TRY_ASSIGN(const auto found, place->second->findTimestamp(timestamp, logStartOffset_));
     if (found) return found;
@@ -599,18 +599,22 @@ Result<std::optional<TimestampAndOffset>> PartitionLog::offsetForTimestamp(std::
 Result<std::optional<TimestampAndOffset>> PartitionLog::maxTimestampOffset() {
   if (failure_) return fail(failure_);
   Segment* newest = nullptr;
+  TimestampOffset largest;
   for (auto place = floorSegment(logStartOffset_); place != segments_.end(); ++place) {
     Segment& segment = *place->second;
     // An empty segment has no record to return. Of two with the same timestamp, the earlier one wins.
-    if (segment.size() > 0 && (newest == nullptr || segment.largestTimestamp() > newest->largestTimestamp()))
-      newest = &segment;
+    if (segment.size() == 0) continue;
+    KLAMM_TRY_ASSIGN(const TimestampOffset own, segment.largestTimestamp());
+    if (newest != nullptr && own.timestamp <= largest.timestamp) continue;
+    newest = &segment;
+    largest = own;
   }
   if (newest == nullptr) return std::nullopt;
 
   // The index knows only the batch. Search it for the first record with that timestamp.
-  KLAMM_TRY_ASSIGN(const auto place, newest->find(newest->shallowOffsetOfLargestTimestamp()));
+  KLAMM_TRY_ASSIGN(const auto place, newest->find(largest.offset));
   if (!place) return std::nullopt;
-  return newest->findTimestamp(newest->largestTimestamp(), place->baseOffset);
+  return newest->findTimestamp(largest.timestamp, place->baseOffset);
 }
 
 std::uint64_t PartitionLog::sizeInBytes() const noexcept {

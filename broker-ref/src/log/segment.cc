@@ -116,26 +116,18 @@ void Segment::closeFiles() {
   indexesChecked_ = false;
 }
 
-void Segment::loadLargestTimestamp() {
-  (void)checkIndexes();  // a later read reports any error
+Result<TimestampOffset> Segment::largestTimestamp() {
+  KLAMM_TRY(checkIndexes());
   if (!largest_) largest_ = times_.last();
-}
-
-std::int64_t Segment::largestTimestamp() {
-  loadLargestTimestamp();
-  return largest_->timestamp;
+  return *largest_;
 }
 
 std::optional<std::int64_t> Segment::newestTime() {
-  if (!checkIndexes()) return std::nullopt;
-  if (largestTimestamp() >= 0) return largestTimestamp();
+  const auto largest = largestTimestamp();
+  if (!largest) return std::nullopt;
+  if (largest->timestamp >= 0) return largest->timestamp;
   const auto modified = disk_.modificationTime(path(".log"));
   return modified ? std::optional(*modified) : std::nullopt;
-}
-
-std::int64_t Segment::shallowOffsetOfLargestTimestamp() {
-  loadLargestTimestamp();
-  return largest_->offset;
 }
 
 void Segment::cacheRecent(const BatchLocation& location) {
@@ -156,12 +148,12 @@ void Segment::indexBatch(const BatchLocation& location) {
 
 Status Segment::append(std::span<const BytesView> pieces, std::span<BatchLocation> batches, bool& broken) {
   KLAMM_TRY_ASSIGN(const auto target, file());
+  KLAMM_TRY(largestTimestamp());  // indexBatch() continues from it
   if (auto written = target->writeAt(size_, pieces); !written) {
     broken = !target->truncate(size_);
     return written;
   }
   durable_ = false;
-  loadLargestTimestamp();
   if (size_ == 0 && !batches.empty()) firstTimestamp_ = batches.front().maxTimestamp;
   for (BatchLocation& batch : batches) {
     batch.position = static_cast<std::uint32_t>(size_);
@@ -445,9 +437,8 @@ bool Segment::shouldRoll(const RollParams& rules, std::size_t bytes, std::int64_
 }
 
 Status Segment::saveIndexes() {
-  KLAMM_TRY(checkIndexes());
-  loadLargestTimestamp();
-  if (size_ > 0) times_.maybeAppend(largest_->timestamp, largest_->offset);
+  KLAMM_TRY_ASSIGN(const TimestampOffset largest, largestTimestamp());
+  if (size_ > 0) times_.maybeAppend(largest.timestamp, largest.offset);
   KLAMM_TRY(aborted_.save());
   KLAMM_TRY(offsets_.file().save());
   return times_.file().save();

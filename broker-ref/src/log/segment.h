@@ -96,7 +96,8 @@ class Segment {
 
   [[nodiscard]] std::int64_t baseOffset() const noexcept { return baseOffset_; }
   [[nodiscard]] std::uint64_t size() const noexcept { return size_; }
-  [[nodiscard]] std::int64_t largestTimestamp();
+  /// Returns the largest timestamp, with the last offset of its batch.
+  [[nodiscard]] Result<TimestampOffset> largestTimestamp();
   /// Returns the largest timestamp, or the file's modification time if no record has one. Returns nullopt on failure.
   [[nodiscard]] std::optional<std::int64_t> newestTime();
   /// Returns the first batch's timestamp, or -1.
@@ -117,8 +118,6 @@ class Segment {
   [[nodiscard]] Result<record::RecordBatchView> readBatch(const BatchLocation& location);
   /// Returns the first record at or after `timestamp` whose offset is at least `from`.
   [[nodiscard]] Result<std::optional<TimestampAndOffset>> findTimestamp(std::int64_t timestamp, std::int64_t from);
-  /// Returns the last offset of the batch with the largest timestamp.
-  [[nodiscard]] std::int64_t shallowOffsetOfLargestTimestamp();
   /// Calls `visit` with the header of every batch from `position` on.
   [[nodiscard]] Status forEachHeader(std::uint64_t position,
                                      const std::function<bool(const record::BatchHeader&, std::uint64_t)>& visit);
@@ -186,7 +185,6 @@ class Segment {
   [[nodiscard]] Result<bool> areIndexesPlausible();
   void forgetIndexes();
   void releaseIfIdle() noexcept;
-  void loadLargestTimestamp();
 
   Disk& disk_;
   std::string directory_;

@@ -110,7 +110,7 @@ struct ReplicaManager::DelayedProduce final : DelayedOperation {
   AppendCallback done;
 };
 
-/// Waits until the followers have deleted records too. Threading: the ReplicaManager's loop.
+/// Waits until this broker and the followers have saved a deletion. Threading: the ReplicaManager's loop.
 struct ReplicaManager::DelayedDeleteRecords final : DelayedOperation {
   DelayedDeleteRecords(ReplicaManager& owner, TopicPartition topicPartition, std::int64_t below,
                        InlineFunction<void(ErrorCode), 64> callback)
@@ -118,12 +118,20 @@ struct ReplicaManager::DelayedDeleteRecords final : DelayedOperation {
 
   bool tryComplete() override {
     Partition* found = manager.find(partition);
-    const ErrorCode error = found == nullptr ? manager.whyMissing(partition) : found->checkLeader(std::nullopt);
-    // Only a leader can learn the followers' log starts, so any error ends the wait. Success must wait until they have
-    // passed the offset, or a new leader could serve the deleted records again.
-    if (error == ErrorCode::None && found->inSync().lowWatermark(found->logStartOffset()) < offset) return false;
-    done(error);
-    return true;
+    const std::optional<ErrorCode> outcome = found == nullptr ? manager.whyMissing(partition) : outcomeFor(*found);
+    if (outcome) done(*outcome);
+    return outcome.has_value();
+  }
+  /// Returns nothing while a restart or a new leader could still serve the deleted records again.
+  [[nodiscard]] std::optional<ErrorCode> outcomeFor(Partition& replica) const {
+    // Only a leader can learn the followers' log starts.
+    if (const ErrorCode error = replica.checkLeader(std::nullopt); error != ErrorCode::None) return error;
+    const std::int64_t saved = manager.logs_.savedLogStart(partition);
+    if (saved < offset && manager.logs_.directoryOf(partition)->checkpointFailure) return ErrorCode::KafkaStorageError;
+    if (replica.inSync().lowWatermark(saved) < offset) return std::nullopt;
+    // A replica that has left so small an ISR may still be elected (KIP-966), and has missed the deletion.
+    const bool isIsrTooSmall = replica.assignment().isr.size() < replica.minInSyncReplicas();
+    return isIsrTooSmall ? ErrorCode::NotEnoughReplicas : ErrorCode::None;
   }
   void expire() override {
     if (!tryComplete()) done(ErrorCode::RequestTimedOut);
@@ -719,9 +727,13 @@ Result<std::int64_t> ReplicaManager::deleteRecords(const TopicPartition& topicPa
 void ReplicaManager::awaitLowWatermark(const TopicPartition& topicPartition, std::int64_t offset, Millis timeout,
                                        InlineFunction<void(ErrorCode), 64> done) {
   auto waiting = std::make_unique<DelayedDeleteRecords>(*this, topicPartition, offset, std::move(done));
-  if (waiting->tryComplete()) return;
-  purgatory_.add(purgatory_.newId(), std::move(waiting), {find(topicPartition)}, loop_.now() + timeout);
+  const Partition* const partition = find(topicPartition);
+  const bool mustSave = partition != nullptr && logs_.savedLogStart(topicPartition) < offset;
+  if (!mustSave && waiting->tryComplete()) return;
+  const Purgatory::Id id = purgatory_.newId();
+  purgatory_.add(id, std::move(waiting), {partition}, loop_.now() + timeout);
   scheduleExpiration();
+  if (mustSave) logs_.saveLogStart(topicPartition, lifetime_.guard([this, id] { purgatory_.tryOne(id, 0); }));
 }
 
 // --- flushes ---------------------------------------------------------------------------------------------------------

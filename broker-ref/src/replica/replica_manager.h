@@ -179,7 +179,7 @@ class ReplicaManager {
                                                       std::optional<std::int32_t> currentLeaderEpoch,
                                                       std::int32_t leaderEpoch);
   [[nodiscard]] Result<std::int64_t> deleteRecords(const TopicPartition& partition, std::int64_t offset);
-  /// Responds when every in-sync replica has deleted the records below `offset`, or with an error if that fails.
+  /// Responds when every in-sync replica has saved its deletion of the records below `offset`, or with an error.
   void awaitLowWatermark(const TopicPartition& partition, std::int64_t offset, Millis timeout,
                          InlineFunction<void(ErrorCode), 64> done);
 

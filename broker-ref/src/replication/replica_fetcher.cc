@@ -122,6 +122,9 @@ bool ReplicaFetcher::addPartitions(RequestDraft& draft) {
       request.topics.emplace_back().topicId = key.topicId;
     auto& positions = request.topics.back().partitions;
     positions.push_back(positionOf(partition->log(), key.partition, fetchState.leaderEpoch));
+    // The leader confirms a deletion once the followers report it, so it must survive a crash by then.
+    if (partition->logStartOffset() > 0)
+      positions.back().logStartOffset = options_.logs.savedLogStart(partition->topicPartition());
     positions.back().partitionMaxBytes = isSlowed ? std::min(maxBytes, draft.burstBytes) : maxBytes;
     if (isSlowed) draft.burstBytes -= positions.back().partitionMaxBytes;
     if (hasConsumers) positions.back().highWatermark = partition->highWatermark();
@@ -264,8 +267,20 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   if (*result == FollowResult::Emptied)
     options_.log.info("{}: copying it again, because broker {} may have removed tombstones or markers that it lacks",
                       partition->log().name(), leader_);
+  if (*result == FollowResult::Appended) saveLogStart(*partition, fetchState);
   const bool hasMoved = partition->highWatermark() != committed || partition->logStartOffset() != start;
   if (bytes > 0 || hasMoved || !fetchState.hasMatched) options_.replicas.onFollowed(*partition, bytes);
+}
+
+/// The leader responds at once to a follower that reports an old log start, so without a pause this one would spin. It
+/// does not wait for the save: the disk's worker may be busy for long, and producers wait for the follower.
+void ReplicaFetcher::saveLogStart(const Partition& partition, PartitionFetchState& fetchState) {
+  const TopicPartition& name = partition.topicPartition();
+  if (partition.logStartOffset() == 0 || options_.logs.savedLogStart(name) == partition.logStartOffset()) return;
+  const bool hasFailed = static_cast<bool>(options_.logs.directoryOf(name)->checkpointFailure);
+  const Millis pause = hasFailed ? Millis(options_.config.number("replica.fetch.backoff.ms")) : kFirstBackoff;
+  fetchState.notBefore = nextRound(options_.loop.now() + pause, partitions_.size());
+  options_.logs.saveLogStart(name, {});
 }
 
 void ReplicaFetcher::logTruncation(const log::PartitionLog& log, std::int64_t committed) {

@@ -93,6 +93,8 @@ class ReplicaFetcher {
   void resetSession();
   void onResponse(Result<protocol::FetchResponse> response);
   void apply(const Key& key, const protocol::FetchResponse::PartitionData& fetched);
+  /// Saves a log start that has moved, and keeps the partition out of the next Fetch meanwhile.
+  void saveLogStart(const Partition& partition, PartitionFetchState& fetchState);
   void logTruncation(const log::PartitionLog& log, std::int64_t committed);
   void syncTruncations();
   void noteTruncated(const Partition& partition);

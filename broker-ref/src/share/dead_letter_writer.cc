@@ -29,9 +29,9 @@ std::int32_t deadLetterPartitionOf(const ShareKey& key, const image::TopicImage*
   return static_cast<std::int32_t>(key.partition.index % std::ssize(topic->partitions));
 }
 
-record::RecordView OriginalReader::read(log::PartitionLog& log, std::int64_t offset) {
-  if (offset < log.logStartOffset()) return {};
-  if (offset < offsets_.first || offset >= offsets_.end) openBatch(log, offset);
+Result<record::RecordView> OriginalReader::read(log::PartitionLog& log, std::int64_t offset) {
+  if (offset < log.logStartOffset()) return record::RecordView();
+  if (offset < offsets_.first || offset >= offsets_.end) KLAMM_TRY(openBatch(log, offset));
   if (offset < lastRead_) rewind();  // a batch of letters is being retried
   lastRead_ = offset;
   while (current_.offset < offset) {
@@ -40,15 +40,16 @@ record::RecordView OriginalReader::read(log::PartitionLog& log, std::int64_t off
   return current_.offset == offset ? current_ : record::RecordView();
 }
 
-void OriginalReader::openBatch(log::PartitionLog& log, std::int64_t offset) {
+Status OriginalReader::openBatch(log::PartitionLog& log, std::int64_t offset) {
   dropBatch();
-  (void)log.forEachBatch(offset, [&](const record::RecordBatchView& batch) {
+  const Status read = log.forEachBatch(offset, [&](const record::RecordBatchView& batch) {
     offsets_ = {.first = std::min(offset, batch.header().baseOffset), .end = batch.header().lastOffset() + 1};
     if (!batch.header().isControl()) batch_ = batch.records(kMaxDecompressed).value_or(record::RecordReader());
     return Status(fail(ErrorCode::Cancelled));  // one batch is enough
   });
   *totalBytes_ += batch_.bytes().size();
   rewind();
+  return read || read.error().code() != ErrorCode::KafkaStorageError ? Status() : read;
 }
 
 bool OriginalReader::hasRoom() const noexcept {
@@ -119,7 +120,9 @@ Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBy
                                 {"__dlq.errors.delivery.count", asBytes(deliveries)},
                                 {"__dlq.errors.message", asBytes(cause)}};
       record::RecordView copy;
-      if (settings_.copiesDeadLetters) copy = originals_.read(source.log(), offset);
+      if (settings_.copiesDeadLetters) {
+        KLAMM_TRY_ASSIGN(copy, originals_.read(source.log(), offset));
+      }
       if (record::BatchHeader::kSize + record::maxRecordSize(copy.key, copy.value, headers) > maxBytes) copy = {};
       const bool fits = builder.hasRoomFor(record::maxRecordSize(copy.key, copy.value, headers), maxBytes);
       // A compacted topic rejects a whole batch for one record without a key.

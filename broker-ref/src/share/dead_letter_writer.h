@@ -20,15 +20,16 @@ class OriginalReader {
   OriginalReader& operator=(const OriginalReader&) = delete;
   ~OriginalReader() { dropBatch(); }
 
-  /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
-  [[nodiscard]] record::RecordView read(log::PartitionLog& log, std::int64_t offset);
+  /// Returns no key and no value if the record is gone or damaged. They are valid until the next call. Fails if
+  /// the disk does.
+  [[nodiscard]] Result<record::RecordView> read(log::PartitionLog& log, std::int64_t offset);
   /// Returns true if the other readers leave room for the largest batch.
   [[nodiscard]] bool hasRoom() const noexcept;
   /// Drops the batch unless hasRoom(). Call it before other readers may run.
   void limitMemory();
 
  private:
-  void openBatch(log::PartitionLog& log, std::int64_t offset);
+  [[nodiscard]] Status openBatch(log::PartitionLog& log, std::int64_t offset);
   void dropBatch();
   void rewind();
 

@@ -247,9 +247,30 @@ TEST_F(Schedule, DeletingRecordsWaitsForTheInSyncReplicas) {
   cluster.pass(100ms);
   EXPECT_THAT(results, ElementsAre(ErrorCode::RequestTimedOut));
   cluster.network.heal();
-  cluster.pass(20ms);
+  cluster.pass(150ms);  // includes the follower's checkpoint
   EXPECT_THAT(results, ElementsAre(ErrorCode::RequestTimedOut, ErrorCode::None));
   EXPECT_EQ(replica(3).logStartOffset(), 1);
+}
+
+TEST_F(Schedule, AFollowerWithASlowDiskKeepsReplicatingAndConfirmsOnlyASavedDeletion) {
+  createTopic({1, 2});
+  produce(1, "deleted");
+  cluster.slowDisk(2, 1s);
+  auto& leader = cluster.node(1)->context().replicas;
+  invariants.history(kOrders).allowDeletionBelow(1);
+  ASSERT_TRUE(leader.deleteRecords(kOrders, 1));
+  std::optional<ErrorCode> result;
+  leader.awaitLowWatermark(kOrders, 1, 5s, [&](ErrorCode error) { result = error; });
+  cluster.pass(5ms);
+  produce(1, "kept");
+  EXPECT_THAT(acknowledged, ElementsAre("deleted", "kept"));
+  ASSERT_FALSE(result);
+  await("the deletion is confirmed", [&] { return result.has_value(); });
+  EXPECT_EQ(result, ErrorCode::None);
+  for (const std::int32_t id : {2, 1}) cluster.kill(id);
+  cluster.start(2);
+  await("node 2 has opened its log", [&] { return cluster.replica(2, kOrders) != nullptr; });
+  EXPECT_EQ(replica(2).logStartOffset(), 1);
 }
 
 TEST_F(Schedule, ANewReplicaCatchesUpDuringASeriesOfDeleteRecords) {

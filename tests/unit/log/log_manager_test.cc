@@ -347,6 +347,39 @@ TEST_F(LogManagerTest, ADirectoryThatCannotBeWrittenDoesNotHoldBackTheCheckpoint
   EXPECT_TRUE(disk.peek("/two/log-start-offset-checkpoint"));
 }
 
+TEST_F(LogManagerTest, DoesNotOpenWithoutTheLogStartsThatItCannotRead) {
+  MemoryDisk disk;
+  ASSERT_TRUE((*open(disk))->close());
+  disk.failReads("log-start-offset-checkpoint");
+  EXPECT_FALSE(open(disk));
+  disk.failReads("");
+  EXPECT_TRUE(open(disk));
+}
+
+TEST_F(LogManagerTest, ManyLogStartsShareTwoSaves) {
+  MemoryDisk disk;
+  const auto manager = *open(disk);
+  std::vector<TopicPartition> partitions;
+  for (int i = 0; i < 20; ++i) {
+    PartitionLog* log =
+        *manager->openLog(partitions.emplace_back(TopicPartition{i % 2 == 0 ? "a" : "a-b", i}), kTopicId, {});
+    ASSERT_FALSE(append(*log, 30).error);
+    log->setHighWatermark(30);
+  }
+  worker_.hold = true;
+  const int syncs = disk.syncs();
+  int saved = 0;
+  for (const TopicPartition& partition : partitions) {
+    ASSERT_TRUE(manager->find(partition)->advanceLogStartOffset(partition.partition + 1));
+    manager->saveLogStart(partition, [&] { saved += manager->savedLogStart(partition) == partition.partition + 1; });
+    EXPECT_EQ(manager->savedLogStart(partition), 0);
+  }
+  worker_.hold = false;
+  worker_.release();
+  EXPECT_EQ(saved, 20);
+  EXPECT_LE(disk.syncs() - syncs, 2 * 3) << "a save writes up to three files";
+}
+
 TEST_F(LogManagerTest, ASyncThatHangsHoldsUpNoOtherDirectory) {
   MemoryDisk disk;
   InlineExecutor hanging;

@@ -235,6 +235,26 @@ TEST(PartitionLog, FindsTheRecordWithTheLargestTimestamp) {
   EXPECT_EQ((*found)->timestamp, kNow + 1002);
 }
 
+TEST(PartitionLog, ATimeLookupFailsInsteadOfSkippingASegmentThatItCannotRead) {
+  constexpr std::int64_t kLater = kNow + 1'000'000;  // than the files' modification time
+  MemoryDisk disk;
+  {
+    const LogUnderTest log(disk, smallSegments());
+    for (int i = 0; i < 20; ++i)
+      ASSERT_FALSE(log.append(batchOf({.records = 5, .timestamp = i == 1 ? kLater : kNow})).error);
+    ASSERT_TRUE(log->hasSegmentsBelow(100));
+  }
+  ASSERT_TRUE(disk.remove(inDirectory("00000000000000000000.timeindex")));
+  const LogUnderTest log(disk, smallSegments(), /*clean=*/true);
+  log->closeFiles();
+  disk.failReads(kLog0);
+  EXPECT_FALSE(log->offsetForTimestamp(kLater));
+  EXPECT_FALSE(log->maxTimestampOffset());
+  disk.failReads("");
+  EXPECT_EQ(log->offsetForTimestamp(kLater).value().value().offset, 5);
+  EXPECT_EQ(log->maxTimestampOffset().value().value().offset, 9);
+}
+
 TEST(PartitionLog, FindsTimestampsPastDeletedRecords) {
   MemoryDisk disk;
   LogConfig config;

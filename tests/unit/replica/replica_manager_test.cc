@@ -580,6 +580,40 @@ TEST_F(ReplicaManagerTest, DeletesRecordsUpToTheHighWatermark) {
   EXPECT_EQ(manager_->find(kOrders)->logStartOffset(), 10);
 }
 
+TEST_F(ReplicaManagerTest, ADeletionIsConfirmedOnlyOnceItIsSaved) {
+  lead();
+  append(batchOf({.records = 10}));
+  std::vector<ErrorCode> results;
+  const auto deleteBelow = [&](std::int64_t offset) {
+    ASSERT_TRUE(manager_->deleteRecords(kOrders, offset));
+    manager_->awaitLowWatermark(kOrders, offset, Millis(1000), [&](ErrorCode error) { results.push_back(error); });
+  };
+  disk_.setSpace(0);
+  deleteBelow(4);
+  EXPECT_THAT(results, ElementsAre(ErrorCode::KafkaStorageError));
+  disk_.setSpace(std::nullopt);
+  worker_.hold = true;
+  deleteBelow(4);
+  EXPECT_EQ(results.size(), 1U);
+  worker_.release();
+  EXPECT_THAT(results, ElementsAre(ErrorCode::KafkaStorageError, ErrorCode::None));
+  start();  // as after a kill
+  lead();
+  EXPECT_EQ(manager_->find(kOrders)->logStartOffset(), 4);
+}
+
+TEST_F(ReplicaManagerTest, ADeletionIsNotConfirmedWhileAReplicaThatMissesItMayBeElected) {
+  lead({1, 2}, {1});
+  append(batchOf({.records = 10}));
+  log::LogConfig config;
+  config.minInSyncReplicas = 2;
+  manager_->setConfig("orders", config);
+  ASSERT_TRUE(manager_->deleteRecords(kOrders, 4));
+  std::optional<ErrorCode> result;
+  manager_->awaitLowWatermark(kOrders, 4, Millis(1000), [&](ErrorCode error) { result = error; });
+  EXPECT_EQ(result, ErrorCode::NotEnoughReplicas);
+}
+
 TEST_F(ReplicaManagerTest, AFlushCompletesOnlyWhenTheDataIsOnDisk) {
   lead();
   append(batchOf({.records = 2}));
