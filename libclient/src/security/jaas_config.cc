@@ -12,7 +12,7 @@ namespace {
 /// Splits the text as Java's StreamTokenizer does with Kafka's settings.
 class JaasScanner {
  public:
-  explicit JaasScanner(std::string_view text) : text_(text) {}
+  explicit JaasScanner(std::string_view text, bool isFile = false) : text_(text), isFile_(isFile) {}
 
   [[nodiscard]] std::size_t position() const noexcept { return at_; }
 
@@ -38,6 +38,10 @@ class JaasScanner {
   }
 
   [[nodiscard]] tl::unexpected<Error> expected(std::string_view expectation) const {
+    if (isFile_) {
+      const auto line = std::ranges::count(text_.substr(0, at_), '\n') + 1;
+      return fail(ErrorCode::InvalidClientConfig, fmt::format("line {}: expected {}", line, expectation));
+    }
     return fail(ErrorCode::InvalidClientConfig,
                 fmt::format("sasl.jaas.config: expected {} at character {}; the form is "
                             "LOGIN_MODULE required NAME=\"VALUE\" ...;",
@@ -104,6 +108,7 @@ class JaasScanner {
   }
 
   std::string_view text_;
+  bool isFile_;
   std::size_t at_ = 0;
 };
 
@@ -126,7 +131,7 @@ Result<JaasConfig> readLoginModule(JaasScanner& scanner) {
 
 Result<std::map<std::string, std::vector<std::string>>> parseJaasFile(std::string_view text) {
   std::map<std::string, std::vector<std::string>> sections;
-  for (JaasScanner scanner(text); !scanner.atEnd();) {
+  for (JaasScanner scanner(text, /*isFile=*/true); !scanner.atEnd();) {
     KLAMM_TRY_ASSIGN(const std::string name, scanner.text("the name of a section"));
     if (!scanner.take('{')) return scanner.expected("an opening brace");
     std::vector<std::string>& modules = sections[name];

@@ -193,6 +193,9 @@ class ScramServer final : public SaslServer {
     const auto nonce = attributes.take('r');
     const auto user = name ? unescapedName(*name) : std::nullopt;
     if (binding != "n" || !user || !nonce || !isNonce(*nonce)) return refuse();
+    // Apache Kafka stores such a user but refuses the login, so a test must not pass with it here.
+    if (std::ranges::any_of(*user, [](unsigned char c) { return c > 0x7f; }))
+      return fail(ErrorCode::SaslAuthenticationFailed, "Authentication failed: a SCRAM user name must be ASCII");
     while (const auto extension = attributes.field()) {
       if (lowerCase(*extension) == "tokenauth=true") return refuse();  // delegation tokens are not supported
     }

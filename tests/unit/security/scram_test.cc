@@ -54,6 +54,12 @@ TEST(Scram, NamesMayContainSeparators) {
   EXPECT_EQ(server->evaluate(*proof).value().identity.value().name, "a,b=2C");
 }
 
+TEST(Scram, TheServerRefusesANameThatIsNotAsciiAsKafkaDoes) {
+  const auto mechanism = serverOf("jürgen");
+  EXPECT_EQ(mechanism->begin()->evaluate(clientOf("jürgen")->firstMessage()).error().context(),
+            "Authentication failed: a SCRAM user name must be ASCII");
+}
+
 TEST(Scram, TheClientSendsNoProofForAWeakOrForeignChallenge) {
   const std::string nonce = "r=" + kClientNonce + "x,s=" + kSalt;
   for (const std::string& challenge :
