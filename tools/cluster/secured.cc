@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "base/properties.h"
 #include "cluster/directories.h"
 #include "common/server_config.h"
 
@@ -17,7 +18,7 @@
 namespace klamm::tools {
 
 bool asksForSecurity(const Arguments& arguments) {
-  return arguments.has("user") || arguments.has("acls") || arguments.has("tls");
+  return arguments.has("user") || arguments.has("user-file") || arguments.has("acls") || arguments.has("tls");
 }
 
 std::vector<std::string> clientFilesIn(const std::filesystem::path& directory) {
@@ -35,14 +36,27 @@ namespace {
 
 using broker::authentication::LocalSecurity;
 
+LocalSecurity::Settings readUsers(const std::string& file) {
+  const Properties properties = orThrow(Properties::load(file));
+  LocalSecurity::Settings users;
+  for (const auto& [name, password, line] : properties.entries()) {
+    if (name.empty() || name.find('/') != std::string::npos || password.empty())
+      throw ToolError(fmt::format("{}:{}: expected NAME=PASSWORD, with no slash in the name", file, line));
+    users.emplace(name, password);
+  }
+  if (users.empty()) throw ToolError(file + " names no user, so the cluster would need no login");
+  return users;
+}
+
 LocalSecurity securityFrom(const Arguments& arguments) {
   LocalSecurity::Options options{.acls = arguments.has("acls"), .tls = arguments.has("tls")};
+  if (const auto file = arguments.text("user-file")) options.users = readUsers(*file);
   for (const std::string& user : arguments.all("user")) {
     const std::size_t colon = user.find(':');
     if (colon == std::string::npos || user.find('/') < colon)
       throw UsageError("--user must be NAME:PASSWORD, with no slash in the name");
     if (!options.users.emplace(user.substr(0, colon), user.substr(colon + 1)).second)
-      throw UsageError(fmt::format("--user names {} twice", user.substr(0, colon)));
+      throw UsageError(fmt::format("the user {} is named twice", user.substr(0, colon)));
   }
   return orThrow(LocalSecurity::make(std::move(options)));
 }
@@ -91,8 +105,6 @@ std::vector<ClusterNode> makeSecuredFiles(const std::filesystem::path& directory
   if (security.users().empty()) return nodes;
   const std::string clusterId = Uuid::random(systemRandom()).toString();
   for (const ClusterNode& node : nodes) {
-    std::filesystem::create_directory(node.data);
-    std::filesystem::permissions(node.data, std::filesystem::perms::owner_all);  // SCRAM's keys allow guessing offline
     orThrow(broker::raft::formatWithUsers(broker::log::systemDisk(), node.data,
                                           {clusterId, node.id, Uuid::random(systemRandom())}, security.users(),
                                           systemClock().wallMillis()));

@@ -1,5 +1,6 @@
 #pragma once
-// The options --user, --acls and --tls of `klamm cluster start`. All functions throw ToolError or UsageError.
+// The options --user, --user-file, --acls and --tls of `klamm cluster start`. All functions throw ToolError or
+// UsageError.
 
 #include <filesystem>
 #include <string>

@@ -7,12 +7,14 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 #include <utility>
 
+#include "base/properties.h"
 #include "base/text.h"
 #include "cluster/directories.h"
 #include "cluster/node_processes.h"
@@ -39,14 +41,18 @@ constexpr Option kStartOptions[] = {
      "Accept clients on this port and the following ones, one per node. By default, free ports."},
     {"advertise", Takes::Value, "HOST", "Accept clients on all interfaces, and tell them to connect to this host."},
     {"override", Takes::Value, "KEY=VALUE", "Change a broker setting on all nodes for this run. May be repeated."},
+    {"override-file", Takes::Value, "FILE",
+     "Like --override, for a file of settings. Other users of the machine can see passwords on a command line."},
     {"topic", Takes::Value, "NAME[:PARTITIONS]",
      "Create this topic. If it exists, it must have that many partitions. May be repeated."},
     {"no-shortcuts", Takes::Nothing, "",
      "Make clients wait and retry where they would on Apache Kafka: for a new topic, a new group or a new leader."},
     {"user", Takes::Value, "NAME:PASSWORD", "Require a login with PLAIN or SCRAM, and add this user. May be repeated."},
+    {"user-file", Takes::Value, "FILE", "Like --user, for a properties file of NAME=PASSWORD lines."},
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
-    {"fault-port", Takes::Value, "PORT", "Accept fault commands over HTTP on this port of 127.0.0.1; 0 picks one."},
+    {"fault-port", Takes::Value, "PORT",
+     "Accept fault commands over HTTP at a secret URL on this port of 127.0.0.1; 0 picks one."},
     {"ui-port", Takes::Value, "PORT",
      "Serve the web console, with fault buttons, on this port of 127.0.0.1; 0 picks one."},
     {"ui-config", Takes::Value, "FILE",
@@ -111,15 +117,27 @@ ClusterLayout layoutOf(const Arguments& arguments, int existingNodes) {
   return layout;
 }
 
+void checkSharedKey(std::string_view source, const std::string& key) {
+  if (std::ranges::count(kKeysOfOneNode, key) == 0) return;
+  throw UsageError(fmt::format(
+      "{} cannot set {}, which each node has for itself: use --port, --advertise, --data or --config", source, key));
+}
+
+/// Appends --override-file to the nodes' own files, which are private and last only for this run.
+void appendSettings(const std::string& file, const std::vector<ClusterNode>& nodes) {
+  const std::string text = readTextFile(file);
+  const Properties settings = orThrow(Properties::parse(text, file));
+  for (const Properties::Entry& entry : settings.entries()) checkSharedKey(file, entry.key);
+  for (const ClusterNode& node : nodes)
+    if (!(std::ofstream(node.file, std::ios::app) << text << std::endl)) throw ToolError("cannot write " + node.file);
+}
+
 config::BrokerConfig::Entries overridesOf(const Arguments& arguments) {
   config::BrokerConfig::Entries entries;
   for (const std::string& text : arguments.all("override")) {
     const std::string key = text.substr(0, text.find('='));
     if (key.empty() || key == text) throw UsageError("--override must be KEY=VALUE");
-    if (std::ranges::count(kKeysOfOneNode, key) != 0)
-      throw UsageError(fmt::format(
-          "--override cannot set {}, which each node has for itself: use --port, --advertise, --data or --config",
-          key));
+    checkSharedKey("--override", key);
     entries.emplace_back(key, text.substr(key.size() + 1));
   }
   orThrow(config::makeExpanded(entries));
@@ -151,7 +169,9 @@ class LocalCluster {
     const auto overrides = overridesOf(arguments_);
     if (arguments_.has("ui-config") && !uiPort_ && !registryPort_)
       throw UsageError("--ui-config needs --ui-port or --registry-port");
+    arguments_.rejectTogether("override-file", {"data", "config"});
     nodes_ = arguments_.has("config") ? readNodes() : makeNodes();
+    if (const auto file = arguments_.text("override-file")) appendSettings(*file, nodes_);
     const bool isThrowaway = temporary_.has_value();
     if (arguments_.has("json")) openLog();
     for (ClusterNode& node : nodes_) {
@@ -171,7 +191,7 @@ class LocalCluster {
   std::vector<ClusterNode> readNodes() const {
     std::vector<std::string> files = arguments_.all("config");
     files.insert(files.end(), arguments_.words().begin(), arguments_.words().end());
-    arguments_.rejectTogether("config", {"nodes", "data", "port", "advertise", "user", "acls", "tls"});
+    arguments_.rejectTogether("config", {"nodes", "data", "port", "advertise", "user", "user-file", "acls", "tls"});
     return givenFiles(files);
   }
 
@@ -333,7 +353,8 @@ class LocalCluster {
     const faults::SharedFaultTable shared = orThrow(faults::makeSharedFaultTable(nodeIds(), faultPort_.has_value()));
     const auto file = arguments_.text("scenario");
     const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
-    if (file) orThrow(faults::parseScenario(scenario, *shared.faultTable));
+    if (const auto parsed = faults::parseScenario(scenario, *shared.faultTable); file && !parsed)
+      throw ToolError(*file + ": " + parsed.error().context());
 
     NodeProcesses processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
     if (!startAll(processes)) return codeOfUnfinishedStart();
@@ -414,7 +435,7 @@ extern const Command kClusterStartCommand = {
         "  klamm cluster start --topic orders:3         with a topic of three partitions\n"
         "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
         "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
-        "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
+        "  klamm cluster start --fault-port 0           prints a URL; then: curl -d 'kill 2' URL\n"
         "  klamm cluster start --ui-port 0              watch and break it in a browser\n"
         "  klamm cluster start --registry-port 8081     with a schema registry\n"
         "  klamm cluster start --json --stop-on-eof     for a test fixture\n"

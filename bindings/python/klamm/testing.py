@@ -19,6 +19,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+import urllib.parse
 import warnings
 import weakref
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -134,7 +135,7 @@ class Kit(Faults):
     bootstrap_servers: str
     """The value for a client's bootstrap.servers, such as "127.0.0.1:41237"."""
     fault_url: str | None
-    """The HTTP endpoint for fault commands."""
+    """The HTTP endpoint for fault commands. Its path is a secret, which keeps the machine's other users out."""
 
     def __init__(self, config: Config, fault_url: str | None = None) -> None:
         self._config = dict(_arguments.pairs("config", config))
@@ -277,14 +278,14 @@ class Kit(Faults):
     def run_scenario(self, commands: str) -> str:
         if not self.fault_url:
             raise errors.IllegalStateError(f"the cluster at {self.bootstrap_servers} has no fault endpoint")
-        address = self.fault_url.removeprefix("http://").rstrip("/")
+        url = urllib.parse.urlsplit(self.fault_url)
         try:  # urllib would use the proxy from the environment
-            with contextlib.closing(http.client.HTTPConnection(address, timeout=2 * _HOUR)) as connection:
-                connection.request("POST", "/", _arguments.text("commands", commands))
+            with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=2 * _HOUR)) as connection:
+                connection.request("POST", url.path, _arguments.text("commands", commands))
                 response = connection.getresponse()
                 output = response.read().decode(errors="replace")
         except (OSError, http.client.HTTPException) as error:
-            raise errors.IllegalStateError(f"the fault endpoint {self.fault_url} is not responding") from error
+            raise errors.IllegalStateError(f"the fault endpoint at {url.netloc} is not responding") from error
         if response.status == 200:
             return output
         kinds = {400: errors.IllegalArgumentError, 504: errors.KafkaTimeoutError}
@@ -381,25 +382,32 @@ class Cluster(Kit):
         shortcuts: bool = True,
     ) -> None:
         options = [f"--nodes={_arguments.integer('nodes', nodes, least=1)}", "--fault-port=0"]
-        options += [f"--override={key}={setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
+        settings = {key: setting(key, value) for key, value in _arguments.pairs("config", config or {})}
         options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
         if _arguments.instance("registry", registry, bool):
             options.append("--registry-port=0")
         if not _arguments.instance("shortcuts", shortcuts, bool):
             options.append("--no-shortcuts")
-        for user, password in _arguments.pairs("users", users or {}):
+        passwords = dict(_arguments.pairs("users", users or {}))
+        for user, password in passwords.items():
             if ":" in _arguments.instance("a name in users", user, str):
                 raise ValueError("a name in users must not contain a colon")
-            options.append(f"--user={user}:{_arguments.instance('a password in users', password, str)}")
+            _arguments.instance("a password in users", password, str)
         self._session: Session | None = None  # set while the test is being explored
-        self._tool = _Tool(options)
-        self._finalizer = weakref.finalize(self, self._tool.stop)
-        self._finalizer.atexit = False  # clients flush at exit, and the tool stops by itself afterwards
-        try:
-            found = self._tool.await_ready()
-        except BaseException:
-            self.close()
-            raise
+        with contextlib.ExitStack() as stack:  # every user of the machine can read a command line
+            for option, name, entries in (("--override-file", "config", settings), ("--user-file", "users", passwords)):
+                if entries:
+                    file = stack.enter_context(tempfile.NamedTemporaryFile(prefix=f"klamm-{name}-", buffering=0))
+                    file.write(_properties_text(entries).encode())
+                    options.append(f"{option}={file.name}")
+            self._tool = _Tool(options)
+            self._finalizer = weakref.finalize(self, self._tool.stop)
+            self._finalizer.atexit = False  # clients flush at exit, and the tool stops by itself afterwards
+            try:
+                found = self._tool.await_ready()
+            except BaseException:
+                self.close()
+                raise
         for warning in found:  # such as a misspelt key
             warnings.warn(warning, stacklevel=2)
         ready = self._tool.description
@@ -519,6 +527,13 @@ class Cluster(Kit):
 def _raw(text: str | os.PathLike[str]) -> str:
     """Returns one character for each byte that the system would get, because JSON cannot carry other encodings."""
     return os.fsencode(text).decode("latin-1")
+
+
+def _properties_text(entries: Mapping[str, str]) -> str:
+    def escaped(text: str) -> str:
+        return re.sub(r"[\x00-\x20\\=:#!]", lambda match: f"\\u{ord(match[0]):04x}", text)
+
+    return "".join(f"{escaped(key)}={escaped(value)}\n" for key, value in entries.items())
 
 
 def _read_properties(file: pathlib.Path) -> dict[str, str]:

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/peer_text.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "faults/request_summary.h"
@@ -176,6 +176,7 @@ template <class Field, class Value>
 
 Result<std::vector<Command>> parseScenario(std::string_view text, const FaultTable& faultTable) {
   if (text.size() > kMaxScenarioBytes) return fail(ErrorCode::IllegalArgument, "a scenario must not exceed 1 MiB");
+  text = withoutByteOrderMark(text);  // a file that was posted as it is
   const bool isOneLine = text.find('\n') == std::string_view::npos;
   std::vector<Command> commands;
   for (std::size_t at = 0, number = 1; at < text.size(); ++number) {
@@ -195,7 +196,7 @@ Result<std::vector<Command>> parseScenario(std::string_view text, const FaultTab
 }
 
 Result<std::string> readScenario(const std::string& path) {
-  return readFile(path, ErrorCode::IllegalArgument, kMaxScenarioBytes >> 20U);
+  return readText(path, ErrorCode::IllegalArgument, kMaxScenarioBytes >> 20U);
 }
 
 std::string describeCommands() {

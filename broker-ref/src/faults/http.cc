@@ -5,8 +5,10 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/encoding.h"
 #include "faults/injector.h"
 #include "http_server/server.h"
+#include "security/crypto.h"
 
 namespace klamm::broker::faults {
 namespace {
@@ -14,7 +16,6 @@ namespace {
 constexpr int kOk = 200;
 constexpr int kBadRequest = 400;
 constexpr int kForbidden = 403;
-constexpr int kNotFound = 404;
 constexpr int kConflict = 409;
 constexpr int kTooLarge = 413;
 constexpr int kTimedOut = 504;
@@ -29,8 +30,9 @@ constexpr int kTimedOut = 504;
   return status == kTimedOut ? ErrorCode::RequestTimedOut : ErrorCode::IllegalState;
 }
 
-[[nodiscard]] http::Response serve(Injector& injector, const http::Request& request) {
-  if (request.path != "/") return {kNotFound, "the only path is /\n"};
+[[nodiscard]] http::Response serve(Injector& injector, const std::string& secret, const http::Request& request) {
+  if (request.segments.size() != 1 || !security::secretsEqual(request.segments.front(), secret))
+    return {kForbidden, "use the whole URL of the fault endpoint: its path is a secret that changes with each start\n"};
   if (request.method == "GET") return {kOk, describeCommands()};
   // Any web page can make a browser post to a loopback address.
   if (request.headers.contains("origin")) return {kForbidden, "requests from web pages are not allowed\n"};
@@ -41,30 +43,38 @@ constexpr int kTimedOut = 504;
 
 class Endpoint final : public HttpEndpoint {
  public:
-  explicit Endpoint(std::unique_ptr<http::Server> server) : server_(std::move(server)) {}
-  std::string url() const override { return server_->url(); }
+  Endpoint(std::unique_ptr<http::Server> server, std::string secret)
+      : server_(std::move(server)), secret_(std::move(secret)) {}
+  std::string url() const override { return server_->url() + "/" + secret_; }
 
  private:
   std::unique_ptr<http::Server> server_;
+  std::string secret_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(Injector& injector, std::uint16_t port) {
+  constexpr std::size_t kSecretBytes = 18;
+  const std::string secret = toBase64Url(security::randomBytes(kSecretBytes));
   KLAMM_TRY_ASSIGN(auto server,
-                   http::Server::open({.purpose = "fault commands", .port = port, .maxBodyBytes = kMaxScenarioBytes},
-                                      [&injector](const http::Request& request) { return serve(injector, request); }));
-  return std::make_unique<Endpoint>(std::move(server));
+                   http::Server::open(
+                       {.purpose = "fault commands", .port = port, .maxBodyBytes = kMaxScenarioBytes},
+                       [&injector, secret](const http::Request& request) { return serve(injector, secret, request); }));
+  return std::make_unique<Endpoint>(std::move(server), secret);
 }
 
 Result<std::string> post(const std::string& url, std::string_view scenario) {
   char host[256] = {};
   int port = 0;
-  if (std::sscanf(url.c_str(), "http://%255[^:/]:%6d", host, &port) != 2 || port < 1 || port > 65535)
-    return fail(ErrorCode::IllegalArgument, fmt::format("expected a URL such as http://127.0.0.1:9000, got '{}'", url));
+  char path[256] = {};
+  if (std::sscanf(url.c_str(), "http://%255[^:/]:%6d%255s", host, &port, path) != 3 || port < 1 || port > 65535 ||
+      path[0] != '/')
+    return fail(ErrorCode::IllegalArgument, "expected the whole URL of a fault endpoint: http://HOST:PORT/SECRET");
   constexpr std::chrono::hours kTimeout{2};  // longer than any single command may wait
-  const auto response = http::post(host, port, std::string(scenario), kTimeout);
-  if (!response) return fail(ErrorCode::NetworkException, fmt::format("the fault endpoint {} is not responding", url));
+  const auto response = http::post(host, port, path, std::string(scenario), kTimeout);
+  if (!response)
+    return fail(ErrorCode::NetworkException, fmt::format("the fault endpoint at {}:{} is not responding", host, port));
   if (response->status == kOk) return response->body;
   return fail(errorOf(response->status), response->body.substr(0, response->body.find('\n')));
 }

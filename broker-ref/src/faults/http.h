@@ -1,5 +1,6 @@
 #pragma once
-// Fault commands over HTTP: `POST /` runs the scenario in the body, and `GET /` lists the commands.
+// Fault commands over HTTP: POST runs the scenario in the body, and GET lists the commands. Every user of the machine
+// can reach the port, so the URL's path is a random secret.
 
 #include <cstdint>
 #include <memory>

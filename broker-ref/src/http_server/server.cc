@@ -248,11 +248,12 @@ Result<std::unique_ptr<Server>> Server::open(ServerOptions options, Handler hand
   return std::unique_ptr<Server>(std::move(server));
 }
 
-std::optional<Response> post(const std::string& host, int port, const std::string& body, std::chrono::seconds timeout) {
+std::optional<Response> post(const std::string& host, int port, std::string_view path, const std::string& body,
+                             std::chrono::seconds timeout) {
   const net::Endpoint endpoint{host, static_cast<std::uint16_t>(port)};
   const std::string head = fmt::format(
-      "POST / HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n\r\n",
-      endpoint.toString(), body.size());
+      "POST {} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nContent-Type: text/plain\r\nContent-Length: {}\r\n\r\n",
+      path, endpoint.toString(), body.size());
   for (const net::SocketAddress& address : addressesOf(endpoint)) {
     const Socket socket(address.family());
     if (::connect(socket.descriptor, address.get(), address.length) != 0 && errno != EINPROGRESS) continue;

@@ -75,8 +75,8 @@ class Server {
   [[nodiscard]] virtual std::string url() const = 0;
 };
 
-/// Posts plain text to the path "/". Returns nothing if the server does not respond.
-[[nodiscard]] std::optional<Response> post(const std::string& host, int port, const std::string& body,
-                                           std::chrono::seconds timeout);
+/// Posts plain text to `path`, which starts with a slash. Returns nothing if the server does not respond.
+[[nodiscard]] std::optional<Response> post(const std::string& host, int port, std::string_view path,
+                                           const std::string& body, std::chrono::seconds timeout);
 
 }  // namespace klamm::broker::http

@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import threading
 import unittest
+import urllib.parse
 
 from klammtest.harness import need_address
 from klammtest.run import BIN, ROOT, command_line, klamm, reserve_ports, run
@@ -50,8 +51,9 @@ class ClusterTool(unittest.TestCase):
         for port in set(re.findall(r"://127\.0\.0\.1:(\d+)", files)):
             self.enterContext(socket.create_connection(("127.0.0.1", int(port))))
 
-    def request(self, method, body=None, path="/", **headers):
-        return http_request(f"127.0.0.1:{self.port}", method, path, body, headers)[:2]
+    def request(self, method, body=None, path=None, **headers):
+        url = urllib.parse.urlsplit(self.url)
+        return http_request(url.netloc, method, path or url.path, body, headers)[:2]
 
     def test_a_scenario_waits_for_a_client_request(self):
         self.start(
@@ -92,13 +94,28 @@ class ClusterTool(unittest.TestCase):
             self.tool.terminate()
             self.assertEqual(self.tool.wait(20), 0)
 
+    def test_files_of_users_and_settings_are_checked_without_quoting_them(self):
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "file"
+        for options, text, message in (
+            (("--user-file",), "# nobody\n", "names no user"),
+            (("--user-file",), "admin=a\n\nhunter2\n", f"{file}:3: expected NAME=PASSWORD"),
+            (("--user=admin:a", "--user-file"), "admin=hunter2\n", "admin is named twice"),
+            (("--override-file",), "log.dirs=here\n", f"{file} cannot set log.dirs"),
+            (("--override-file",), "num.partitions=0\n", "num.partitions"),
+            ((f"--data={file}.data", "--override-file"), "", "can't be used with"),
+        ):
+            file.write_text(text)
+            errors = self.rejection(*options, file)
+            self.assertIn(message, errors)
+            self.assertNotIn("hunter2", errors)
+
     def test_json_is_the_only_output_and_closed_input_stops_the_cluster(self):
         self.start("--json", "--stop-on-eof", "--fault-port", "0", scenario="controller\nsleep 600s")
         ready = json.loads(self.tool.stdout.readline())
         self.assertEqual([node["address"] for node in ready["nodes"]], [ready["bootstrap"]])
         self.assertIn(ready["directory"], command_line(ready["nodes"][0]["pid"]).decode())
         print("input does not stop it", file=self.tool.stdin, flush=True)
-        self.port = int(ready["faults"].rsplit(":", 1)[1])
+        self.url = ready["faults"]
         self.assertEqual(self.request("POST", "restart 1"), (200, ""))
         self.assertEqual((self.tool.communicate()[0], self.tool.returncode), ("", 0))
         self.assertFalse(os.path.exists(ready["directory"]))
@@ -133,7 +150,8 @@ class ClusterTool(unittest.TestCase):
     def test_a_node_that_cannot_start_is_explained_on_stderr_despite_the_log_file(self):
         busy = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         file = self.enterContext(tempfile.NamedTemporaryFile("w"))
-        print(f"listeners=PLAINTEXT://127.0.0.1:{busy}", file=file, flush=True)
+        data = self.enterContext(tempfile.TemporaryDirectory())
+        print(f"listeners=PLAINTEXT://127.0.0.1:{busy}\nlog.dirs={data}", file=file, flush=True)
         errors = self.rejection("--json", "--config", file.name)
         self.assertRegex(errors, "another broker may be running.*\nerror: node 1 has exited before it was ready")
 
@@ -152,8 +170,8 @@ class ClusterTool(unittest.TestCase):
         for json_option in (["--json"], []):
             with self.subTest(json_option):
                 self.start(*json_option, "--stop-on-eof", "--fault-port=0", stderr=full)
-                output = (re.search(r"http://127.0.0.1:(\d+)", line) for line in self.tool.stdout)
-                self.port = int(next(filter(None, output))[1])
+                output = (re.search(r'http://[^\s"]+', line) for line in self.tool.stdout)
+                self.url = next(filter(None, output))[0]
                 self.assertEqual(self.request("POST", "kill 1\nrestart 1\nfail-disk 1"), (200, ""))
                 self.assertEqual(self.request("POST", "restart 1")[0], 409)  # the tool reports that the node has exited
                 self.tool.stdin.close()
@@ -193,7 +211,7 @@ class ClusterTool(unittest.TestCase):
     def test_run_forwards_a_signal_and_keeps_the_cluster_until_the_command_ends(self):
         script = 'trap "echo got TERM; read _; exit 5" TERM; echo $KLAMM_FAULTS; while kill -0 $PPID; do sleep .1; done'
         self.start("--fault-port=0", "--", "sh", "-c", script, verb="run")
-        self.port = int(self.printed("http").rsplit(":", 1)[1])
+        self.url = self.printed("http")
         self.tool.terminate()
         self.printed("got")
         self.assertEqual(self.request("POST", "controller"), (200, "1\n"))
@@ -282,10 +300,11 @@ class ClusterTool(unittest.TestCase):
     def test_the_endpoint_survives_bad_requests(self):
         need_address("127.0.0.2")
         self.start("--fault-port", "0")
-        self.port = int(self.printed("faults").rsplit(":", 1)[1])
-        self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.2", self.port))
+        self.url = self.printed("faults")
+        port = urllib.parse.urlsplit(self.url).port
+        self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.2", port))
         for garbage in (b"\xff\x00" * 100, b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 7\r\n\r\nkill 1"):
-            with socket.create_connection(("127.0.0.1", self.port)) as connection:
+            with socket.create_connection(("127.0.0.1", port)) as connection:
                 connection.sendall(garbage)
         self.assertEqual(self.request("POST", "kill 9"), (400, "expected a node (1), got '9'\n"))
         self.assertEqual(self.request("POST", "")[0], 400)
@@ -293,7 +312,9 @@ class ClusterTool(unittest.TestCase):
         self.assertEqual(self.request("GET", Host="example.com")[0], 403)
         self.assertEqual(self.request("POST", "kill 1", Host="example.com")[0], 403)
         self.assertEqual(self.request("POST", "kill 1", Origin="http://example.com")[0], 403)
-        self.assertEqual(self.request("POST", "kill 1", path="/other")[0], 404)
+        for path in ("/", "/other", urllib.parse.urlsplit(self.url).path[:-1]):
+            self.assertEqual(self.request("POST", "kill 1", path=path)[0], 403)
+        self.assertEqual(self.request("POST", "\ufeffcontroller\r\n".encode()), (200, "1\n"))
         self.assertEqual(self.request("POST", "move-leader t 0 1 timeout=0s")[0], 504)
         self.assertEqual(self.request("POST", iter([b"ki", b"ll 1"])), (200, ""))
         self.assertEqual(self.request("POST", "move-leader t 0 1"), (409, "node 1 does not serve clients\n"))

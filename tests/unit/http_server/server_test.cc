@@ -160,10 +160,10 @@ TEST_F(HttpServer, HandlesOneRequestPerConnection) {
 
 TEST_F(HttpServer, AnswersItsOwnClient) {
   const std::chrono::seconds timeout(30);
-  EXPECT_EQ(post("localhost", port_, "text", timeout).value().body, "POST / ||text");
-  EXPECT_EQ(post("localhost", port_, std::string(kLarge, 'x'), timeout).value().status, 413);
+  EXPECT_EQ(post("localhost", port_, "/", "text", timeout).value().body, "POST / ||text");
+  EXPECT_EQ(post("localhost", port_, "/", std::string(kLarge, 'x'), timeout).value().status, 413);
   const test::ReservedPort refusing;
-  EXPECT_FALSE(post("localhost", refusing.number(), "", timeout));
+  EXPECT_FALSE(post("localhost", refusing.number(), "/", "", timeout));
 }
 
 TEST_F(HttpServer, IgnoresRangesEncodingsAndCookies) {

@@ -48,6 +48,7 @@ constexpr Option kExploreOptions[] = {
     {"port", Takes::Value, "PORT", "Accept clients on this port and the following ones, instead of free ports."},
     {"override", Takes::Value, "KEY=VALUE", "Change a broker setting. May be repeated."},
     {"user", Takes::Value, "NAME:PASSWORD", "Require a login, and add this user. May be repeated."},
+    {"user-file", Takes::Value, "FILE", "Like --user, for a properties file of NAME=PASSWORD lines."},
     {"acls", Takes::Nothing, "", "Allow only what an ACL allows, except to the user admin."},
     {"tls", Takes::Nothing, "", "Use TLS, with a generated certificate for localhost."},
     {"registry-port", Takes::Value, "PORT", "Serve a schema registry on this port; 0 picks one."},

@@ -187,10 +187,10 @@ class KLAMM_EXPORT Faults {
   virtual Error execute(std::string_view commands, std::string& output) = 0;
 };
 
-/// Injects faults into a cluster in another process, such as `klamm cluster start --fault-port 9000`.
+/// Injects faults into a cluster in another process, such as `klamm cluster start --fault-port 0`.
 class KLAMM_EXPORT RemoteFaults final : public Faults {
  public:
-  /// Takes the URL of the cluster's fault endpoint, such as `http://127.0.0.1:9000`. Does not connect yet.
+  /// Takes the whole URL that the cluster has printed, or that KLAMM_FAULTS holds. Does not connect yet.
   explicit RemoteFaults(std::string url);
   ~RemoteFaults() override;
 

@@ -5,6 +5,7 @@ import concurrent.futures
 import os
 import re
 import threading
+import urllib.parse
 from unittest import mock
 
 import aiokafka
@@ -13,7 +14,7 @@ import klamm
 import pytest
 from kafka import KafkaProducer
 from klamm import errors, testing
-from klammtest.run import ROOT
+from klammtest.run import ROOT, command_line
 from klammtest.wire import Wire
 
 
@@ -84,6 +85,21 @@ def test_a_misspelt_setting_gives_a_warning():
     with pytest.warns(UserWarning, match="did you mean num.partitions") as caught:
         testing.Cluster(2, config={"num.partitons": 2}).close()
     assert len(caught) == 1
+
+
+def test_other_users_of_the_machine_see_no_password_and_can_send_no_fault():
+    password = " hunter2:=#\\ü\n "
+    config = {"ssl.key.password": "hunter2", "num.partitions": 2}
+    with pytest.warns(UserWarning, match="no effect"), testing.Cluster(users={"a b": password}, config=config) as kafka:
+        for pid in (kafka._tool._process.pid, kafka._tool.description["nodes"][0]["pid"]):
+            assert b"klamm" in command_line(pid) and b"hunter2" not in command_line(pid)
+        login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "SCRAM-SHA-256", "sasl.username": "a b"}
+        user = testing.Kit(login | {"sasl.password": password, "bootstrap.servers": kafka.bootstrap_servers})
+        user.produce("orders", ["tea"], partition=1)
+        stranger = testing.Kit(kafka.client_config(), "http://" + urllib.parse.urlsplit(kafka.fault_url).netloc)
+        with pytest.raises(errors.IllegalStateError, match="use the whole URL"):
+            stranger.run_scenario("advance 8d")
+        assert kafka.values("orders") == [b"tea"]
 
 
 def test_every_fault_command_has_a_method_with_all_its_arguments():

@@ -513,7 +513,7 @@ TEST_F(FaultTest, TheEndpointIsOptionalOwnsItsPortAndLeavesSigpipeAlone) {
   remote->heal();
   EXPECT_EQ(std::signal(SIGPIPE, before), SIG_DFL);
   EXPECT_THROW((void)Embedded::start({.faultPort = portOf(embedded->faultUrl())}), KafkaException);
-  for (const char* url : {"", "ftp://host", "http://", "http://host:99999999999"})
+  for (const char* url : {"", "ftp://host", "http://", "http://host:99999999999", "http://host:9000"})
     EXPECT_THROW(RemoteFaults(url).heal(), IllegalArgumentException) << url;
 }
 
