@@ -34,6 +34,8 @@ if(KLAMM_BUILD_TOOLS)
              PROPERTIES COST 100)
   klamm_test(integration.tools.cluster TIER quick TARGETS programs COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_cluster.py
              PROPERTIES COST 100)
+  klamm_test(integration.tools.broker_data TIER quick TARGETS programs COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_broker_data.py
+             PROPERTIES COST 100)
   klamm_test(integration.tools.explore TIER quick TARGETS programs COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_explore.py
              PROPERTIES COST 100)
   klamm_portable_script(integration.tools.cluster tools/test_cluster.py)

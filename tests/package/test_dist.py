@@ -50,7 +50,7 @@ mkfifo ready
 ARCHIVE = r"""
 PATH="$PWD/moved here/bin:$PWD/moved here/bin/kafka:$PATH"
 only_bundled sdk/bin/klamm sdk/bin/klamm-broker sdk/lib/*.so*
-klamm broker tls.properties >ready 2>broker.log &
+klamm broker tls.properties --data "$(mktemp -dp .)" >ready 2>broker.log &
 read -r -t 120 _ address <ready
 topic=(--bootstrap-server "$address" --topic orders --command-property security.protocol=SSL)
 echo tea | SSL_CERT_FILE=certificate.pem klamm-console-producer "${topic[@]}"
@@ -104,7 +104,7 @@ ARCHIVE_ON_BARE = r"""
 test -z "$(command -v cc gcc clang python3)"
 printf '%s\n' listeners=SASL_PLAINTEXT://:0 sasl.enabled.mechanisms=OAUTHBEARER \
   sasl.oauthbearer.{jwks.endpoint.url=https://localhost/,expected.audience=a,expected.issuer=b} >oauth.properties
-klamm-broker oauth.properties 2>oauth.log && false
+klamm-broker oauth.properties --data oauth-data 2>oauth.log && false
 grep -q 'install the package lib' oauth.log
 test -z "$(consume || true)"
 cp -a /etc/ssl{,.away}; cp certificate.pem /usr/local/share/ca-certificates/test.crt; update-ca-certificates &>ca.log
@@ -155,7 +155,7 @@ loader=("$sysroot"/lib64/ld-2.28.so --inhibit-cache --library-path "$sysroot/lib
 old() { "${loader[@]}" "$@"; }
 only_old() { old --list "$1" | tee libraries.log | awk '/=>/ && $3 !~ /sysroot|runtime|sdk/ { exit 1 }'; }
 for file in sdk/bin/klamm sdk/bin/klamm-broker sdk/lib/libklamm-c.so; do only_old $file; done
-"${loader[@]}" sdk/bin/klamm-broker tls.properties >ready 2>broker.log &
+"${loader[@]}" sdk/bin/klamm-broker tls.properties --data old-data >ready 2>broker.log &
 read -r -t 120 _ address <ready
 echo tea | SSL_CERT_FILE=certificate.pem old sdk/bin/klamm console-producer --bootstrap-server "$address" \
   --topic orders --command-property security.protocol=SSL
@@ -188,10 +188,12 @@ tool() { "/opt/kafka/bin/kafka-$1.sh" "${@:2}" --bootstrap-server localhost:9092
 AS_APACHE = r"""
 test "$(id -un)" = appuser
 grep -q openssl /opt/kafka/klamm.cdx.json
+/etc/kafka/docker/run &>broker.log && false
+grep -q 'cannot write to /var/lib/kafka/data' broker.log
+export KAFKA_LOG_DIRS=/tmp/single
 KAFKA_PORT=tcp://10.0.0.1:9092 start; echo tea | tool console-producer --topic orders
 stop
 start; [[ $(tool broker-api-versions) == "localhost:9092 (id: 1"* ]]
-grep -q 'cannot write to /var/lib/kafka/data' broker.log
 test "$(tool console-consumer --topic orders --from-beginning --max-messages 1)" = tea
 stop
 
@@ -230,6 +232,12 @@ tool() { "/usr/bin/kafka-$1" "${@:2}" --bootstrap-server localhost:29092 2>>tool
 # that the image gave it, as a new named volume does.
 AS_APACHE_IN_TMP = r"""
 test -w /var/lib/kafka/data
+start
+"""
+
+# Continues SERVICE for a file that mounts a server.properties without a directory.
+WITH_FILE = r"""
+echo num.partitions=2 >/mnt/shared/config/server.properties
 start
 """
 
@@ -385,8 +393,12 @@ def image(folder, work):
         run(*buildah, "rm", "klamm", **options)
 
     in_new_container(AS_APACHE, new_volume(work / "of root", owner=0), "/var/lib/kafka/data")
-    for service, path in ((AS_CONFLUENT, "/var/lib/kafka/data"), (AS_APACHE_IN_TMP, "/tmp/kafka-logs")):
-        volume = new_volume(work / pathlib.Path(path).name, owner=1000)
+    for name, service, path in (
+        ("confluent", AS_CONFLUENT, "/var/lib/kafka/data"),
+        ("apache", AS_APACHE_IN_TMP, "/tmp/kafka-logs"),
+        ("file", WITH_FILE, "/var/lib/kafka/data"),
+    ):
+        volume = new_volume(work / name, owner=1000)
         for script in (WRITE, READ):
             in_new_container(SERVICE + service + script, volume, path)
     print("built and ran the container image")

@@ -71,7 +71,7 @@ def test_protobuf_passes_through_the_registry(kafka):
     assert subprocess.check_output([SCRIPTS / "klamm", "tail", *options]) == b'{"item":"tea"}\n'
 
 
-def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypatch):
+def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypatch, tmp_path):
     monkeypatch.setenv("SSL_CERT_FILE", "certificate.pem")
     monkeypatch.setenv("no_proxy", "*")
     server = http.server.HTTPServer(("127.0.0.1", 0), TokenHandler)
@@ -81,7 +81,8 @@ def test_the_systems_libcurl_works_beside_the_bundled_openssl(request, monkeypat
     threading.Thread(target=server.serve_forever, daemon=True).start()
     login = ["--override=listeners=SASL_SSL://127.0.0.1:0", "--override=sasl.enabled.mechanisms=OAUTHBEARER"]
     login.append("--override=listener.name.sasl_ssl.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required;")
-    broker = subprocess.Popen([SCRIPTS / "klamm-broker", "tls.properties", *login], stdout=subprocess.PIPE, text=True)
+    command = [SCRIPTS / "klamm-broker", "tls.properties", "--data", tmp_path / "data", *login]
+    broker = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     request.addfinalizer(broker.kill)
     address = broker.stdout.readline().split()[1]
     config = {

@@ -78,6 +78,9 @@ DaemonNode daemonNodeOf(const Arguments& arguments) {
   PropertyMap properties = arguments.words().empty() ? PropertyMap() : readPropertiesFile(arguments.words().front());
   for (const auto& [key, value] : parsePairs(arguments.all("override"))) properties[key] = value;
   const config::BrokerConfig node = serverConfigOf(properties);
+  const bool hasDirectory = arguments.has("data") || config::namesDirectory(node) || config::namesOtherNodes(node);
+  if (!hasDirectory && !arguments.words().empty())
+    throw ToolError(config::missingDirectory(arguments.words().front()).value().context());
   return {.id = std::to_string(orThrow(config::nodeIdOf(node))), .roles = processRolesOf(node)};
 }
 

@@ -84,11 +84,11 @@ config::BrokerConfig readClusterFile(const ClusterNode& node) {
   return readClusterFile(node, warnings);
 }
 
-/// Returns the directory of the node's metadata log, or nullopt if the node will use a temporary one.
-std::optional<std::filesystem::path> homeOf(const ClusterNode& node, const config::BrokerConfig& settings) {
+/// Returns the directory of the node's metadata log.
+std::filesystem::path homeOf(const ClusterNode& node, const config::BrokerConfig& settings) {
   if (!node.data.empty()) return node.data;
-  if (config::namesDirectory(settings)) return config::metadataDirectoryOf(settings);
-  return std::nullopt;
+  if (!config::namesDirectory(settings)) throw ToolError(config::missingDirectory(node.file).value().context());
+  return config::metadataDirectoryOf(settings);
 }
 
 /// Returns true if a broker holds the lock of a log directory. Does not take the lock.
@@ -123,11 +123,11 @@ std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
   for (const ClusterNode& node : nodes) {
     const config::BrokerConfig settings = readClusterFile(node);
     const auto home = homeOf(node, settings);
-    if (home && isInUse(*home))
-      throw ToolError(fmt::format("node {} is already running in {}: stop it first", node.id, home->string()));
-    if (home && std::filesystem::exists(*home / "meta.properties"))
-      id = valueOf(readPropertiesFile((*home / "meta.properties").string()), "cluster.id");
-    else if (home && config::isController(settings))
+    if (isInUse(home))
+      throw ToolError(fmt::format("node {} is already running in {}: stop it first", node.id, home.string()));
+    if (std::filesystem::exists(home / "meta.properties"))
+      id = valueOf(readPropertiesFile((home / "meta.properties").string()), "cluster.id");
+    else if (config::isController(settings))
       empty = &node;
   }
   if (id && empty != nullptr) throw unformatted(*empty, *id);
@@ -161,8 +161,6 @@ std::string formatCluster(const std::vector<ClusterNode>& nodes) {
     const config::BrokerConfig settings = readClusterFile(node);
     const bool hasListener = !orThrow(config::controllerListenersOf(settings)).empty();
     if (!hasListener || !settings.list("controller.quorum.voters").empty()) continue;
-    if (!config::namesDirectory(settings))
-      throw ToolError(node.file + ": a controller of a dynamic quorum needs log.dirs");
     const RaftVoterEndpoint own = controllerEndpoints(settings).front();
     const net::Endpoint address{own.host, static_cast<std::uint16_t>(own.port)};
     voters.push_back(fmt::format("{}@{}:{}", node.id, address.toString(), Uuid::random(systemRandom()).toString()));

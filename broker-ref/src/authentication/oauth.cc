@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "authentication/key_refresher.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "base/time_limit.h"
 #include "security/oauth/bearer.h"
@@ -171,7 +171,7 @@ Result<KeyRefresher::Source> keySource(const MechanismInputs& inputs, const secu
                                         millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10'000)}};
   if (const auto path = security::pathOfFileUrl(url)) {
     source.period = std::min<Duration>(source.period, std::chrono::seconds(1));  // Kafka checks it for every token
-    source.fetch = [path](const std::atomic<bool>&) { return readFile(*path); };
+    source.fetch = [path](const std::atomic<bool>&) { return readText(*path); };
     return source;
   }
   KLAMM_TRY_ASSIGN(const HttpRequest request, security::requestFor(kJwksKey, url, jaas, inputs.log));

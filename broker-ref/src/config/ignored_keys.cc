@@ -99,6 +99,11 @@ using Protocols = std::map<std::string, std::string>;
   return row.support == Support::NotYet || !applies(scoped, protocols) || !isReadInScope(scoped);
 }
 
+/// The lines of a private key, and a password that a line break has cut off, are parsed as keys too.
+[[nodiscard]] bool looksLikeKey(std::string_view key) {
+  return lowerCase(key).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") == std::string::npos;
+}
+
 }  // namespace
 
 Status checkSecurity(const BrokerConfig& config) {
@@ -134,7 +139,8 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
       if (config.text("authorizer.class.name").empty()) ignored.push_back(key);
     } else if (row == nullptr && !isFreeForm(key)) {
       const std::string_view nearest = nearestName(brokerRows(), key);
-      warnings.push_back(fmt::format("unknown configuration key {} is ignored{}", key,
+      const bool isShown = looksLikeKey(key) && (!nearest.empty() || key.find_first_of("._") != std::string::npos);
+      warnings.push_back(fmt::format("unknown configuration key {} is ignored{}", isShown ? key : "[hidden]",
                                      nearest.empty() ? std::string() : fmt::format("; did you mean {}?", nearest)));
     } else if (row == nullptr || isIgnored(*row, scoped, value, protocols)) {
       ignored.push_back(key);

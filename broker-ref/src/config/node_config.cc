@@ -125,6 +125,10 @@ bool namesDirectory(const BrokerConfig& config) {
   return config.isSet("log.dirs") || config.isSet("log.dir") || !config.text("metadata.log.dir").empty();
 }
 
+tl::unexpected<Error> missingDirectory(std::string_view file) {
+  return fail(ErrorCode::InvalidConfig, fmt::format("{} names no data directory: add log.dirs=DIRECTORY", file));
+}
+
 Result<std::vector<Listener>> parseListeners(const BrokerConfig& config, BrokerKey key) {
   std::vector<Listener> listeners;
   if (!config.isSet(key)) return listeners;

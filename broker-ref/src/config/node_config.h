@@ -42,6 +42,8 @@ struct Voter {
 [[nodiscard]] std::string metadataDirectoryOf(const BrokerConfig& config);
 /// Returns true if any key names a directory.
 [[nodiscard]] bool namesDirectory(const BrokerConfig& config);
+/// Returns the error for a file that names none. Its node would lose all records at a restart.
+[[nodiscard]] tl::unexpected<Error> missingDirectory(std::string_view file);
 
 /// Parses `listeners` or `advertised.listeners`. Fails if an entry is malformed or a name appears twice.
 [[nodiscard]] Result<std::vector<Listener>> parseListeners(const BrokerConfig& config, BrokerKey key);

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "base/properties.h"
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "config/node_config.h"
 #include "config/provided_values.h"
@@ -71,7 +71,7 @@ void deriveListeners(Variables& variables) {
     const std::string file = take(variables, name);
     if (file.empty()) continue;
     Result<std::string> value = (std::filesystem::path("/etc/kafka/secrets") / file).string();
-    if (key.ends_with(".password")) value = readFile(*value, ErrorCode::InvalidConfig);
+    if (key.ends_with(".password")) value = readText(*value, ErrorCode::InvalidConfig);
     if (!value) return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", name, value.error().context()));
     entries.emplace_back(key, trimmed(*value));
   }
@@ -116,8 +116,10 @@ void deriveListeners(Variables& variables) {
 
 /// Sets sasl.jaas.config from the file for each listener and mechanism that has no such key.
 [[nodiscard]] Status addJaasFile(const std::string& path, Entries& entries) {
-  auto sections = readFile(path, ErrorCode::InvalidConfig).and_then(security::parseJaasFile);
-  if (!sections) return fail(ErrorCode::InvalidConfig, "the JAAS file in KAFKA_OPTS: " + sections.error().context());
+  const auto file = readText(path, ErrorCode::InvalidConfig);
+  if (!file) return fail(ErrorCode::InvalidConfig, "the JAAS file in KAFKA_OPTS: " + file.error().context());
+  auto sections = security::parseJaasFile(*file);
+  if (!sections) return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", path, sections.error().context()));
   KLAMM_TRY_ASSIGN(const auto node, config::makeExpanded(entries));
   KLAMM_TRY_ASSIGN(const auto listeners, config::allListenersOf(node));
   std::vector<std::string> names = config::controllerListenerNamesOf(node);

@@ -151,7 +151,7 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
   for (const std::string& text : arguments.overrides) {
     const std::size_t equals = text.find('=');
     if (equals == std::string::npos || equals == 0) {
-      return klamm::fail(klamm::ErrorCode::InvalidConfig, fmt::format("--override {}: expected key=value", text));
+      return klamm::fail(klamm::ErrorCode::InvalidConfig, "--override must be key=value");  // it may be a password
     }
     overrides.emplace_back(text.substr(0, equals), text.substr(equals + 1));
   }
@@ -240,6 +240,7 @@ void announceAsKafka(bool isBroker) {
   const bool durable =
       config::namesDirectory(config) || (config::namesOtherNodes(config) && arguments.clusterId.empty());
   if (!durable) {
+    if (!arguments.properties.empty()) return config::missingDirectory(arguments.properties);
     KLAMM_TRY(temporary.make());
     config.set("log.dirs", temporary.path());
     log.info("no data directory given: using {}, which will be removed at exit", temporary.path());
@@ -292,6 +293,14 @@ void announceAsKafka(bool isBroker) {
   return {};
 }
 
+/// Names only options among unexpected arguments. Other words may be the rest of a password that the shell has split.
+[[nodiscard]] std::string describe(const CLI::ParseError& error, const CLI::App& app) {
+  if (dynamic_cast<const CLI::ExtrasError*>(&error) == nullptr) return error.what();
+  for (const std::string& word : app.remaining())
+    if (word.starts_with('-')) return "unknown option " + word.substr(0, word.find('='));
+  return "too many arguments: pass one server.properties, and put a value with spaces in quotes";
+}
+
 }  // namespace
 
 int main(int argc, char** argv, char** variables) {
@@ -328,7 +337,7 @@ int main(int argc, char** argv, char** variables) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);  // --help or --version
-    std::cerr << "klamm-broker: " << error.what() << " (see --help)" << std::endl;
+    std::cerr << "klamm-broker: " << describe(error, app) << " (see --help)" << std::endl;
     return 1;
   }
   if (app.count("--from-env") != 0) {

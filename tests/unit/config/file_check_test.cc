@@ -104,11 +104,13 @@ TEST(FileCheck, NamesKeysWithoutEffectInOneLineAndEachTypoInItsOwn) {
                       {"listener.name.outsied.ssl.client.auth", "required"},
                       {"rsm.config.bucket", "b"},
                       {"num.partitoins", "3"},
-                      {"zzz", "1"}}),
-            (Lines{"configuration key listener.name.outsied.ssl.client.auth is ignored: no listener has the name "
+                      {"zzz.zzz", "1"},
+                      {"hunter2", ""}}),
+            (Lines{"unknown configuration key [hidden] is ignored",
+                   "configuration key listener.name.outsied.ssl.client.auth is ignored: no listener has the name "
                    "outsied (see listeners)",
                    "unknown configuration key num.partitoins is ignored; did you mean num.partitions?",
-                   "unknown configuration key zzz is ignored",
+                   "unknown configuration key zzz.zzz is ignored",
                    "these settings have no effect: listener.name.plaintext.max.connections, log.local.retention.ms, "
                    "rsm.config.bucket"}));
 }

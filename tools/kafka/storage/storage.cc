@@ -67,7 +67,7 @@ void warnAboutTheBroker(const config::BrokerConfig& node) {
   if (const Status secure = config::checkSecurity(node); !secure)
     say("warning: klamm-broker will not start with this file: " + secure.error().context());
   if (!config::namesDirectory(node) && !config::namesOtherNodes(node))
-    say("warning: klamm-broker uses a temporary directory unless you set log.dirs=" +
+    say("warning: klamm-broker will not start with this file unless you set log.dirs=" +
         config::metadataDirectoryOf(node));
 }
 
