@@ -12,7 +12,10 @@
 namespace klamm::tools::inspect {
 
 RecordFilter::RecordFilter(const Search& search)
-    : key_(search.key), text_(search.text), decoder_(key_ || !text_.empty() ? search.decoder : nullptr) {
+    : until_(search.until),
+      key_(search.key),
+      text_(search.text),
+      decoder_(key_ || !text_.empty() ? search.decoder : nullptr) {
   if (key_) appendJsonText(quotedKey_, *key_);
   if (!search.isPattern || text_.empty()) return;
   re2::RE2::Options options(re2::RE2::Quiet);
@@ -33,7 +36,7 @@ bool RecordFilter::decodeAndMatch(const RecordView& record) const {
 
 bool RecordFilter::matches(const RecordView& record, const schemas::DecodedRecord& decoded) const {
   const Field key = decoded.key.textOr(record.key);
-  return (!key_ || key == key_ || decoded.key.json == quotedKey_) &&
+  return !isTooLate(record) && (!key_ || key == key_ || decoded.key.json == quotedKey_) &&
          (text_.empty() || containsText(key, decoded.value.textOr(record.value), record.headers));
 }
 

@@ -42,7 +42,7 @@ struct Search {
   /// otherwise at its beginning. An offset outside the log moves to the nearest end.
   Cursor from = {};
   std::optional<std::int64_t> since = {};  ///< milliseconds since 1970
-  std::optional<std::int64_t> until = {};  ///< each partition ends before its first record with this time or later
+  std::optional<std::int64_t> until = {};  ///< only records with an earlier timestamp
   bool isReadCommitted = true;
   std::optional<std::string> key = {};  ///< only records with exactly this key
   std::string text = {};                ///< only records that contain this in their key, value or headers

@@ -83,10 +83,10 @@ class OffsetLookup {
 /// The lookups for the partitions of one leader.
 struct LeaderLookups {
   TopicPartitions partitions;
-  OffsetLookup begin, highWatermark, lastStable, since, until;
+  OffsetLookup begin, highWatermark, lastStable, since;
 
   void reset() {
-    for (OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since, &until}) *lookup = {};
+    for (OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since}) *lookup = {};
   }
 
   /// Starts the next lookups, waits briefly, and returns true when all have succeeded. The order matters while
@@ -100,7 +100,7 @@ struct LeaderLookups {
           .endOffsetsAsync(partitions, highWatermark.callback(partitions.size()), timeout);
       return false;
     }
-    for (const OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since, &until}) {
+    for (const OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since}) {
       if (!lookup->wait(Millis(5))) return false;
       if (!lookup->error()) continue;
       if (!lookup->error().retriable()) throwError(lookup->error());
@@ -112,17 +112,10 @@ struct LeaderLookups {
       return false;
     }
     const auto hasCursor = [&](const TopicPartition& name) { return search.from.contains(name.partition); };
-    const auto startByTime = [&](OffsetLookup& lookup, std::int64_t time) {
-      ViewConsumer::Offsets times;
-      for (const TopicPartition& name : partitions) times[name] = std::max<std::int64_t>(time, 0);
-      consumer.offsetsForTimesAsync(times, lookup.callback(partitions.size()), timeout);
-    };
-    if (search.until && !until.isStarted()) {
-      startByTime(until, *search.until);
-      return false;
-    }
     if (search.since && !since.isStarted() && !std::all_of(partitions.begin(), partitions.end(), hasCursor)) {
-      startByTime(since, *search.since);
+      ViewConsumer::Offsets times;
+      for (const TopicPartition& name : partitions) times[name] = std::max<std::int64_t>(*search.since, 0);
+      consumer.offsetsForTimesAsync(times, since.callback(partitions.size()), timeout);
       return false;
     }
     return true;
@@ -133,14 +126,13 @@ struct LeaderLookups {
       const std::int32_t partition = partitions[i].partition;
       const std::int64_t first = std::max<std::int64_t>(begin.offsetOr(i, 0), 0);
       const std::int64_t watermark = highWatermark.offsetOr(i, 0);
-      const std::int64_t stable = std::max(first, lastStable.offsetOr(i, watermark));
-      const std::int64_t end = std::clamp(until.offsetOr(i, stable), first, stable);
+      const std::int64_t end = std::max(first, lastStable.offsetOr(i, watermark));
       const auto cursor = search.from.find(partition);
       const std::int64_t defaultStart = search.isBackward ? end : first;
       const std::int64_t wantedStart = cursor != search.from.end() ? cursor->second : since.offsetOr(i, defaultStart);
       const std::int64_t start = std::clamp(wantedStart, first, end);
       plan.ranges[partition] = search.isBackward ? OffsetRange{first, start} : OffsetRange{start, end};
-      if (end == stable && end < watermark) plan.unstable[partition] = {end, watermark};
+      if (end < watermark) plan.unstable[partition] = {end, watermark};
     }
   }
 };
@@ -296,8 +288,10 @@ std::vector<std::string> ReadPlan::transactionNotes() const {
 
 ViewConsumer& TopicReader::consumer(bool isReadCommitted) {
   auto& slot = consumers_[isReadCommitted ? 1 : 0];
-  if (!slot) slot.emplace(readerConfig(config_, isReadCommitted));
-  return *slot;
+  if (slot) return *slot;
+  Config config = readerConfig(config_, isReadCommitted);
+  if (deleted_ == DeletedRecords::Throw) config.set("auto.offset.reset", "none");
+  return slot.emplace(config);
 }
 
 ReadPlan TopicReader::plan(const Search& search, const ReadTimeouts& timeouts) {

@@ -33,13 +33,17 @@ struct ReadPlan {
   [[nodiscard]] std::vector<std::string> transactionNotes() const;
 };
 
+/// What a read does if retention overtakes it. Throw means OffsetOutOfRangeException.
+enum class DeletedRecords { Skip, Throw };
+
 /// Threading: one thread at a time.
 class TopicReader {
  public:
   /// Returns false to stop reading.
   using OnRecord = std::function<bool(const RecordView&)>;
 
-  explicit TopicReader(Config config) : config_(std::move(config)) {}
+  explicit TopicReader(Config config, DeletedRecords deleted = DeletedRecords::Skip)
+      : config_(std::move(config)), deleted_(deleted) {}
 
   /// Looks up the offsets that a search covers. Asks each leader separately, so that a silent one fails only its own
   /// partitions. Throws like RecordSearcher::search().
@@ -54,6 +58,7 @@ class TopicReader {
 
  private:
   Config config_;
+  DeletedRecords deleted_;
   std::optional<ViewConsumer> consumers_[2];
 };
 

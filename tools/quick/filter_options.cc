@@ -16,9 +16,11 @@ std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_v
   const std::string text = arguments.required(option);
   if (const auto age = parseShortDuration(text)) return systemClock().wallMillis() - age->count();
   if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) {
-    constexpr std::int64_t kYear1973 = 100'000'000'000;
-    if (*millis == 0 || *millis >= kYear1973) return millis;
-    throw UsageError(fmt::format("--{}: give an age a unit, as in 10m, and give a Unix time in milliseconds", option));
+    // Milliseconds have 13 digits from 2001 to 2286. Other numbers are seconds, or dates such as 202701041000.
+    if (*millis == 0 || (*millis >= 1'000'000'000'000 && *millis < 10'000'000'000'000)) return millis;
+    throw UsageError(fmt::format(
+        "--{}: give an age a unit, as in 10m, write a time as 2026-03-01T12:00, or give a Unix time in milliseconds",
+        option));
   }
   std::string time = text;
   if (text.size() == 10) time += "T00:00:00";  // only a date

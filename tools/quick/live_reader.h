@@ -21,6 +21,8 @@ class LiveReader {
   /// drops the topic.
   void add(const inspect::Search& search, const inspect::Cursor& start, std::int32_t partitions,
            inspect::TopicReader::OnRecord onRecord);
+  /// Returns how many partitions a topic has now. The topic must not have ended.
+  [[nodiscard]] std::int32_t partitionsOf(const std::string& topic) const { return topics_.at(topic).partitions; }
   [[nodiscard]] bool hasTopics() const { return !topics_.empty(); }
   /// Waits briefly, and passes on the records that have arrived.
   void poll();

@@ -158,11 +158,15 @@ char* writeJsonField(std::string_view bytes, char* to) noexcept {
 JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded, bool dropsKey) {
   const auto json = nlohmann::json::parse(line, nullptr, false);
   if (json.is_discarded() || line.find('\0') != line.npos)  // the parser stops at a NUL byte
-    throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
+    throw std::invalid_argument(isUtf8(line) && line.find('\0') == line.npos
+                                    ? "invalid JSON; write each record on one line, as jq -c does"
+                                    : "invalid JSON, which is not UTF-8 text; save the input as UTF-8");
+  if (json.contains("klammCopy"))
+    throw std::invalid_argument("this line begins a file of klamm copy, which klamm copy --from-file restores");
   if (!json.contains("value"))
     throw std::invalid_argument(R"(a record needs a "value"; to send the text itself, leave out --json)");
   if (countTopKeys(line) > json.size()) throw std::invalid_argument("a field of the record appears twice");
-  JsonRecord record{{.partition = -1}};
+  JsonRecord record{{.partition = -1, .offset = -1}};
   for (const auto& [name, member] : json.items()) {
     if (name == "key")
       record.key = dropsKey ? std::nullopt : keyOrValue(line, json, name, encoded);
@@ -170,6 +174,10 @@ JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded, bool dr
       record.value = keyOrValue(line, json, name, encoded);
     else if (name == "partition")
       record.partition = jsonNumber<std::int32_t>(member, name);
+    else if (name == "partitionCount")
+      record.partitionCount = jsonNumber<std::int32_t>(member, name);
+    else if (name == "offset" && member.is_number_unsigned())
+      record.offset = jsonNumber<std::int64_t>(member, name);
     else if (name == "timestamp")
       record.timestamp = jsonNumber<std::int64_t>(member, name);
     else if (name == "headers")

@@ -1,7 +1,8 @@
 #pragma once
 // The JSON that `klamm tail` writes and `klamm send` reads, one record per line:
 //
-//     {"topic":"t","partition":0,"offset":7,"timestamp":1700000000000,"key":F,"value":F,"headers":[[F,F],...]}
+//     {"topic":"t","partition":0,"offset":7,"timestamp":1700000000000,"key":F,"value":F,"headers":[[F,F],...],
+//      "partitionCount":8}
 //
 // A field F is null, a string if its bytes are UTF-8, and otherwise {"base64":"..."}.
 // A key or value that was decoded is any JSON value, and "keySchema" or "valueSchema" follows it:
@@ -29,11 +30,12 @@ struct EncodedFields {
 };
 
 struct JsonRecord : inspect::FoundRecord {
+  std::int32_t partitionCount = -1;  ///< of the record's topic
   std::string keyMessage = {};
   std::string valueMessage = {};
 };
 
-/// Parses a line, in which only "value" is required. A missing partition or timestamp becomes -1. A line with an
+/// Parses a line, in which only "value" is required. A missing number becomes -1. A line with an
 /// offset comes from tail, so the bytes of a field that was not decoded are the JSON to encode. `dropsKey` also drops
 /// the key's schema header. Throws std::invalid_argument, also if a field would stay decoded or be encoded twice.
 [[nodiscard]] JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded = {}, bool dropsKey = false);

@@ -222,7 +222,12 @@ void RecordPrinter::addJson(const Record& record) {
     appendJson(headerText(value));
     append("]");
   }
-  append("]}\n");
+  append("]");
+  if (const auto count = partitionCounts_.find(record.topic); count != partitionCounts_.end()) {
+    append(R"(,"partitionCount":)");
+    appendNumber(count->second);
+  }
+  append("}\n");
 }
 
 void RecordPrinter::widenColumns(std::int32_t partition, std::int64_t offset, Field key) {

@@ -1,6 +1,7 @@
 #pragma once
 // Prints records for `klamm tail`.
 
+#include <map>
 #include <vector>
 
 #include "inspect/record_filter.h"
@@ -24,6 +25,8 @@ class RecordPrinter {
   /// Throws UsageError for a bad format.
   explicit RecordPrinter(RecordLayout layout);
 
+  /// The JSON has this count, so that `klamm send` can tell whether a topic fits the records.
+  void setPartitionCount(const std::string& topic, std::int32_t count) { partitionCounts_[topic] = count; }
   /// Widens the columns for a record that will be added later. `decoder` may be null.
   void widenColumnsFor(const inspect::FoundRecord& record, schemas::Decoder* decoder);
   void add(const inspect::RecordView& record);
@@ -62,6 +65,7 @@ class RecordPrinter {
 
   RecordLayout layout_;
   std::vector<FormatPiece> pieces_;
+  std::map<std::string, std::int32_t, std::less<>> partitionCounts_;
   std::vector<char> buffer_ = std::vector<char>(4096);
   std::size_t size_ = 0;
   std::size_t partitionWidth_ = 1;

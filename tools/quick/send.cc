@@ -1,7 +1,6 @@
 // klamm send: sends its arguments, files or the lines of standard input to a topic.
 
 #include <fmt/format.h>
-#include <klamm/admin.h>
 #include <klamm/producer.h>
 
 #include <algorithm>
@@ -9,15 +8,15 @@
 #include <mutex>
 
 #include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
-#include "common/client_log.h"
 #include "common/duration_option.h"
 #include "common/line_reader.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "quick/record_json.h"
-#include "quick/topic_check.h"
+#include "quick/send_topic.h"
 #include "schemas/encoder.h"
 
 namespace klamm::tools {
@@ -97,7 +96,6 @@ schemas::FieldEncoding sendEncoding(const Arguments& arguments, const std::strin
 }
 
 using SendProducer = Producer<std::string_view, std::string_view>;
-constexpr std::int32_t kMaxGrownPartitions = 10'000;
 constexpr std::size_t kMaxSendBytes = 64 << 20;
 
 /// Turns inputs into records, as the options say. Threading: one thread, except for cancel().
@@ -138,9 +136,25 @@ class SendParser {
     if (encoder_) encoder_->cancel();
   }
 
-  [[nodiscard]] bool skips(std::string_view input) const { return isJson_ && trimmed(input).empty(); }
+  /// Returns true for a blank line that cannot be a record.
+  [[nodiscard]] bool skips(std::string_view line) const {
+    if (line.find_first_not_of(" \t\r") != line.npos) return false;
+    if (separator_) return line.find(*separator_) == line.npos;
+    return isJson_ || (encoded_.value && !deletesKey());
+  }
+  [[nodiscard]] bool isJson() const { return isJson_; }
+  /// JSON takes more room than the record that it stands for.
+  [[nodiscard]] std::size_t maxLineLength() const { return isJson_ || hasSchema() ? kMaxLineBytes : kMaxSendBytes; }
   [[nodiscard]] bool deletesKey() const { return sendsNull_ && key_; }
   [[nodiscard]] bool keepsPartitions() const { return isJson_ && !partition_ && !repartitions_; }
+
+  /// Describes the last record from parse().
+  [[nodiscard]] RecordNeeds needs() const {
+    return {.keepsPartition = keepsPartitions() && json_.partition >= 0,
+            .hasKey = key_ || json_.key,
+            .partitionCount = json_.partitionCount,
+            .timestamp = json_.timestamp};
+  }
 
   /// The record is valid until the next call. Throws std::invalid_argument.
   [[nodiscard]] SendProducer::Record parse(const std::string& topic, std::string_view input) {
@@ -266,27 +280,6 @@ Config sendConfig(const Arguments& arguments, const PropertyMap& properties, Mil
   return result;
 }
 
-/// Lets the broker create a missing topic, as it would for any producer. A broker that creates no topics gives the same
-/// response as one that is still at work, so only a timeout tells them apart. Returns true if the topic is new.
-bool requireTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
-  const auto started = std::chrono::steady_clock::now();
-  const TopicCheck check = checkTopic(properties, topic, timeout);
-  if (check.partitions > 0) return false;
-  const auto wait =
-      std::min(timeout, Millis(5000) + 4 * std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started));
-  SendProducer creator(
-      withWarnings(configWithTimeout(properties, ClientKind::Producer, wait).set("max.block.ms", wait), nullptr));
-  try {
-    const auto partitions = creator.partitionsFor(topic);
-    say(fmt::format("The broker created topic '{}' with {} partition{}{}", topic, partitions.size(),
-                    pluralSuffix(partitions), check.suggestion.empty() ? "." : check.suggestion));
-    return true;
-  } catch (const TimeoutException&) {
-    throw std::runtime_error(
-        fmt::format("topic '{}' does not exist, and the broker has not created it{}", topic, check.suggestion));
-  }
-}
-
 std::string failureText(const Error& error) {
   if (error.code() == ErrorCode::ClusterAuthorizationFailed)
     return "not acknowledged; this login needs Write on the topic: " + error.message();
@@ -294,28 +287,34 @@ std::string failureText(const Error& error) {
   return fmt::format("not acknowledged{}: {}", isUncertain ? ", but it may still be stored" : "", error.message());
 }
 
-/// `words` are the topic and the values. With `partitionAdmin`, the topic gets the partitions that the records name.
+/// Returns the next line, without what Windows programs put before and after it.
+std::optional<std::string_view> nextInputLine(LineReader& lines, bool isFirst) {
+  auto line = lines.next();
+  if (line && isFirst) line = withoutByteOrderMark(*line);
+  if (line && line->ends_with('\r')) line->remove_suffix(1);
+  return line;
+}
+
+/// `words` are the topic and the values.
 void sendInputs(SendProducer& producer, const std::vector<std::string>& words, SendParser& parser, SendReport& report,
-                const StopSignal& stop, std::optional<Admin>& partitionAdmin) {
+                const StopSignal& stop, SendTopic& target) {
   const std::string& topic = words.front();
   if (words.size() == 1 && isTerminal(0)) say("Type one record per line, and end with Ctrl-D.");
   LineReader lines(standardInput(stop, /*prompt=*/false, report.failureDescriptor()),
-                   {.onlyLineFeed = true, .maxLength = 4 * kMaxSendBytes});
+                   {.onlyLineFeed = true, .maxLength = parser.maxLineLength()});
   std::int32_t partitions = 0;
   for (std::uint64_t number = 1;; ++number) {
     try {
       if (report.hasFailed() || (words.size() > 1 && number == words.size())) return;
-      const auto input = words.size() > 1 ? std::optional<std::string_view>(words[number]) : lines.next();
+      const bool isLine = words.size() == 1;
+      const auto input = isLine ? nextInputLine(lines, number == 1) : std::optional<std::string_view>(words[number]);
       if (!input && number == 1 && parser.deletesKey())
         throw std::invalid_argument("no input; to delete the key, add an empty value: --null ''");
       if (!input || report.hasFailed() || stop.stopped() != 0) return;
-      if (parser.skips(*input)) continue;
+      if ((isLine || parser.isJson()) && parser.skips(*input)) continue;
       const SendProducer::Record record = parser.parse(topic, *input);
+      if (parser.isJson()) target.admit(parser.needs());
       if (record.partition >= partitions) partitions = static_cast<std::int32_t>(producer.partitionsFor(topic).size());
-      if (record.partition >= partitions && partitionAdmin && record.partition < kMaxGrownPartitions) {
-        partitions = *record.partition + 1;
-        partitionAdmin->createPartitions({{topic, {partitions}}}).all.get();
-      }
       if (record.partition >= partitions)
         throw std::invalid_argument(
             fmt::format("topic '{}' has no partition {}{}", topic, *record.partition,
@@ -359,29 +358,21 @@ int runSend(const Arguments& arguments) {
   const Config config = sendConfig(arguments, properties, timeout);
   schemas::defaultRegistryTimeout(properties, timeout);
   // An invalid schema must not create a topic, and an unusable topic must not create a subject.
-  std::optional<bool> isNewTopic;
-  const auto findTopic = [&] {
-    if (!isNewTopic.has_value()) isNewTopic = requireTopic(properties, words.front(), timeout);
-  };
+  SendTopic target(properties, words.front(), timeout, parser.isJson());
   if (parser.hasSchema() || (properties.contains(schemas::kRegistryUrl) && !arguments.has("raw")))
-    parser.useRegistry(properties, words.front(), findTopic);
-  findTopic();
-  std::optional<Admin> partitionAdmin;
-  if (*isNewTopic && parser.keepsPartitions()) {
-    say("It gets more partitions if the records need them.");
-    partitionAdmin.emplace(configWithTimeout(properties, ClientKind::Admin, timeout));
-  }
+    parser.useRegistry(properties, words.front(), [&] { target.find(); });
+  target.find();
 
   SendReport report(words.size() > 1 ? "value" : "line", arguments.all("file"));
   SendProducer producer(config);
   const StopSignal stop;
   const auto sendAll = [&] {
-    sendInputs(producer, words, parser, report, stop, partitionAdmin);
+    sendInputs(producer, words, parser, report, stop, target);
     producer.close();
   };
   runUntilStopped(stop, sendAll, [&] {
     parser.cancel();
-    if (partitionAdmin) partitionAdmin->close(Millis(0));
+    target.cancel();
     producer.close(kTimeoutAfterSignal);
   });
   print(arguments.has("json") ? report.json(words.front()) : report.text(words.front()));
@@ -400,7 +391,7 @@ extern const Command kSendCommand = {
         "  klamm send photos --key cat --file cat.jpg\n"
         "  klamm send orders --key k1 --null ''\n"
         "  klamm send orders --registry http://localhost:8081 --schema order.avsc '{\"item\":\"tea\"}'\n"
-        "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
+        "  klamm tail orders --key k1 --raw --json | klamm send orders-test --json\n",
     .options = kSendOptions,
     .takesWords = true,
     .run = runSend};

@@ -43,8 +43,8 @@ constexpr Option kTailOptions[] = {
      "Start this long ago (30s, 10m, 2h, 7d), at a date or time (2026-03-01, 2026-03-01T12:00:00+01:00; UTC by "
      "default), or at milliseconds since 1970."},
     {"until", Takes::Value, "TIME",
-     "End each partition before its first record with this time or later. Takes the same forms as --since. With -f, "
-     "exit when that time has passed."},
+     "Print only records from before this time. Takes the same forms as --since. With -f, exit when that time has "
+     "passed."},
     {"offset", Takes::Value, "OFFSET", "Start at this offset of each partition.", 'o'},
     {"partition", Takes::Value, "NUMBER", "Read only this partition.", 'p'},
     {"key", Takes::Value, "KEY", "Print only records with exactly this key.", 'k'},
@@ -152,10 +152,9 @@ struct TailedTopic {
   std::int32_t partitions = 0;
   std::size_t remaining = search.isBackward ? SIZE_MAX : search.maxRecords;
   inspect::ReadPlan plan = {};
-  inspect::Cursor start = {};         ///< where -f begins
-  std::string id = {};                ///< empty unless -f has to notice that the topic was recreated
-  inspect::Search rest = {};          ///< the records that -f has not read yet
-  std::set<std::int32_t> ended = {};  ///< the partitions in which -f has reached --until
+  inspect::Cursor start = {};  ///< where -f begins
+  std::string id = {};         ///< empty unless -f has to notice that the topic was recreated
+  inspect::Search rest = {};   ///< the records that -f has not read yet
 };
 
 /// Prints the topics one after another, and then follows all of them. Threading: one thread.
@@ -231,6 +230,7 @@ class Tail {
       throw std::runtime_error(fmt::format("topic '{}' does not exist{}", name, check.suggestion));
     TailedTopic topic{.search = search_, .partitions = check.partitions};
     topic.search.topic = name;
+    printer_.setPartitionCount(name, topic.partitions);
     if (offset)
       for (std::int32_t partition = 0; partition < topic.partitions; ++partition)
         topic.search.from[partition] = *offset;
@@ -294,11 +294,11 @@ class Tail {
     return wantsMore(topic);
   }
 
-  bool takeLive(TailedTopic& topic, const inspect::RecordView& record) {
-    if (!search_.until) return take(topic, record);
-    if (record.timestamp >= *search_.until) topic.ended.insert(record.partition);
-    topic.rest.from[record.partition] = record.offset + 1;
-    return topic.ended.contains(record.partition) || take(topic, record);
+  bool takeLive(TailedTopic& topic, const inspect::RecordView& record, std::int32_t partitions) {
+    if (std::exchange(topic.partitions, partitions) != partitions)
+      printer_.setPartitionCount(topic.search.topic, partitions);
+    if (search_.until) topic.rest.from[record.partition] = record.offset + 1;
+    return take(topic, record);
   }
 
   void stream(TailedTopic& topic) {
@@ -334,8 +334,9 @@ class Tail {
           topic.rest.since = startedAt;
         }
         if (wantsMore(topic))
-          liveReader.add(topic.search, topic.start, topic.partitions,
-                         [this, &topic](const auto& record) { return takeLive(topic, record); });
+          liveReader.add(topic.search, topic.start, topic.partitions, [&](const auto& record) {
+            return takeLive(topic, record, liveReader.partitionsOf(topic.search.topic));
+          });
       }
       while (!isOver(systemClock().wallMillis())) {
         if (!liveReader.hasTopics() || output_.failed() || isOutputClosed()) return;
@@ -434,7 +435,7 @@ extern const Command kTailCommand = {
         "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
         "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
         "  klamm tail orders --registry http://localhost:8081 --grep tea\n"
-        "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
+        "  klamm tail orders --key k1 --raw --json | klamm send orders-test --json\n",
     .options = kTailOptions,
     .takesWords = true,
     .countOption = "records",

@@ -270,6 +270,11 @@ class SchemaTools(RecordCommandTest):
         self.assertEqual(self.tail("nulls", "--raw", "--format", "%S "), b"6 -1 6 -1 ")
         self.assertEqual(self.tail("nulls", "--key", "k", "--format", "%o%k"), b'1"k"3"k"')
 
+    def test_blank_lines_and_windows_line_ends_are_no_values(self):
+        self.send_with("long", "blank", "1")
+        self.send("blank", "--schema=latest", data=b"\xef\xbb\xbf2\r\n\r\n3\n\n")
+        self.assertEqual(self.tail("blank"), b"1\n2\n3\n")
+
     def test_other_data_stays_as_it_is_and_damage_is_reported(self):
         self.send_with("string", "mixed", '"good"')
         values = [b"plain", bytes(8), self.tail("mixed", "--raw")[:-2], b"\0\1\2\3\4", b"last"]

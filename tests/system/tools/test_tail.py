@@ -96,13 +96,13 @@ class TailTest(RecordCommandTest):
                 expected = self.kcat(topic, "-p", 1, "-f", "%t " + FIELDS, *theirs)
                 self.assert_same_lines(expected, self.tail(topic, "-p", 1, "--format", "%t " + FIELDS, *ours))
 
-    def test_until_ends_each_partition_where_since_starts(self):
+    def test_since_is_a_start_and_until_is_a_filter(self):
         base = int(time.time() * 1000) - 60_000
         topic = self.topic(2, [{"partition": 0, "timestamp": base + n, "value": str(n)} for n in (1, 3, 2, 5, 4, 6)])
         for options, expected in (
-            (["--until", base + 5], b"132"),
+            (["--until", base + 5], b"1324"),
             (["--since", base + 5], b"546"),
-            (["--until", base + 5, "-2", "-f"], b"32"),
+            (["--until", base + 5, "-2", "-f"], b"24"),
             (["--since", base + 3, "--until", base + 6], b"3254"),
             (["--until", "1h"], b""),
             (["--until", "2999-01-01", "-2"], b"46"),
@@ -116,6 +116,7 @@ class TailTest(RecordCommandTest):
         self.send(topic, data=lines)
         until = int(time.time() * 1000) + 500
         self.send(topic, "--json", data=json_lines({"timestamp": at, "value": "late"} for at in (until, until - 1)))
+        lines += b"late\n"
         options = [topic, "--from-beginning", "-f", "--until", until]
         blocked = self.start_tail(*options, stdout=subprocess.PIPE)  # until the other one has ended
         self.assert_same_lines(lines, self.tail(*options))
@@ -126,7 +127,7 @@ class TailTest(RecordCommandTest):
         records = list(varied_records(500))
         topic = self.topic(4, records)
         for count in (0, 1, 37, 1000):
-            found = self.jq("del(.topic, .offset)", self.tail(topic, "-n", count, "--json"))
+            found = self.jq("del(.topic, .offset, .partitionCount)", self.tail(topic, "-n", count, "--json"))
             self.assertEqual(found, records[-count:] if count else [])
 
     def test_a_pipe_copies_a_topic_without_loss(self):

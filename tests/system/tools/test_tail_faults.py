@@ -11,7 +11,7 @@ from klammtest.broker import cluster_tool
 from klammtest.run import BIN, reserve_ports, run
 from klammtest.web import read_url
 
-from record_commands import RecordCommandTest, json_lines
+from record_commands import RecordCommandTest
 
 
 class TailFaultsTest(RecordCommandTest):
@@ -140,11 +140,6 @@ class TailFaultsTest(RecordCommandTest):
         next(line for line in tail.stderr if b"Cannot read partition" in line)
         self.fault("restart 2")
         self.assertEqual(tail.communicate(timeout=30)[0], b"waiting\n")
-
-    def test_a_copy_adds_partitions_to_a_new_topic(self):
-        self.start_cluster("-n", "1")
-        self.send("orders", "--json", data=json_lines({"partition": n, "value": str(n)} for n in (0, 2, 1, 3)))
-        self.assertEqual(sorted(self.tail("orders", "--format", "%p=%s ").split()), [b"0=0", b"1=1", b"2=2", b"3=3"])
 
     def await_partition(self, partition, skipped=None):
         for node in self.cluster["nodes"]:

@@ -1,0 +1,106 @@
+#include "quick/send_topic.h"
+
+#include <fmt/format.h>
+#include <klamm/producer.h>
+
+#include "base/clock.h"
+#include "common/client_log.h"
+#include "common/lists.h"
+#include "common/terminal.h"
+
+namespace klamm::tools {
+
+SendTopic::SendTopic(PropertyMap properties, std::string name, Millis timeout, bool isJson)
+    : properties_(std::move(properties)), name_(std::move(name)), timeout_(timeout) {
+  if (isJson) admin_.emplace(configWithTimeout(properties_, ClientKind::Admin, timeout_));
+}
+
+void SendTopic::find() {
+  if (found_) return;
+  const auto started = std::chrono::steady_clock::now();
+  found_ = checkTopic(properties_, name_, timeout_);
+  lookupTime_ = std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started);
+  isNew_ = found_->partitions == 0;
+  if (isNew_ && !admin_) letBrokerCreate();
+}
+
+void SendTopic::cancel() {
+  if (admin_) admin_->close(Millis(0));
+}
+
+/// A broker that creates no topics gives the same response as one that is still at work, so only a timeout tells them
+/// apart.
+void SendTopic::letBrokerCreate() {
+  const Millis wait = std::min(timeout_, Millis(5000) + 4 * lookupTime_);
+  Producer<std::string_view, std::string_view> creator(
+      withWarnings(configWithTimeout(properties_, ClientKind::Producer, wait).set("max.block.ms", wait), nullptr));
+  const std::string& suggestion = found_->suggestion;
+  try {
+    const auto partitions = creator.partitionsFor(name_);
+    found_->partitions = static_cast<std::int32_t>(partitions.size());
+    say(fmt::format("The broker created topic '{}' with {} partition{}{}", name_, partitions.size(),
+                    pluralSuffix(partitions), suggestion.empty() ? "." : suggestion));
+  } catch (const TimeoutException&) {
+    throw std::runtime_error(
+        fmt::format("topic '{}' does not exist, and the broker has not created it{}", name_, suggestion));
+  }
+}
+
+void SendTopic::create(std::int32_t partitions) {
+  admin_->createTopics({{name_, partitions}}, {.timeout = timeout_}).all.get();
+  found_->partitions = partitions;
+  say(fmt::format("Created topic '{}' with {} partition{} and default settings; klamm copy would keep the source's{}",
+                  name_, partitions, partitions == 1 ? "" : "s",
+                  found_->suggestion.empty() ? "." : found_->suggestion));
+}
+
+void SendTopic::admit(const RecordNeeds& needs) {
+  if (isNew_ && needs.keepsPartition && needs.partitionCount <= 0)
+    throw std::invalid_argument(
+        fmt::format("the line has a partition, but does not say how many partitions the new topic '{0}' needs. Create "
+                    "it first with "
+                    "klamm topics --create --topic {0} --partitions NUMBER, or add --repartition",
+                    name_));
+  if (needs.timestamp >= 0) checkAge(needs.timestamp);
+  if (found_->partitions == 0 && needs.keepsPartition) create(needs.partitionCount);
+  if (found_->partitions == 0) letBrokerCreate();
+  if (needs.keepsPartition && needs.hasKey && needs.partitionCount > 0 && needs.partitionCount != found_->partitions)
+    throw std::invalid_argument(
+        fmt::format("the partition count of topic '{}' is {}, and the source's is {}, so the key would be misplaced. "
+                    "Add --repartition",
+                    name_, found_->partitions, needs.partitionCount));
+}
+
+TopicSettings SendTopic::readSettings() {
+  if (found_->partitions == 0)
+    return settingsOf(
+        admin_->createTopics({{name_}}, {.timeout = timeout_, .validateOnly = true}).values.at(name_).get().configs);
+  try {
+    const ConfigResource topic{ConfigResource::Type::Topic, name_};
+    return settingsOf(admin_->describeConfigs({topic}, {.timeout = timeout_}).values.at(topic).get());
+  } catch (const KafkaException&) {  // a login that may only write must still be able to send
+    return {};
+  }
+}
+
+void SendTopic::checkAge(std::int64_t timestamp) {
+  const auto refuse = [&](std::string_view reason) {
+    throw std::invalid_argument(fmt::format(
+        "{0}. Use klamm copy, or create the topic first with klamm topics --create --topic {1} --partitions "
+        "NUMBER --config retention.ms=-1",
+        reason, name_));
+  };
+  if (!limits_) {
+    const TopicSettings settings = readSettings();
+    if (settings.empty() && isNew_) refuse("the line has a timestamp, and the retention of a new topic is unknown");
+    limits_ = TopicLimits::of(settings);
+  }
+  if (!limits_->expires(timestamp, systemClock().wallMillis())) return;
+  if (isNew_) refuse("the record is older than the retention of a new topic, which would delete it at once");
+  // Someone has chosen this topic's retention, and tests of retention need such records.
+  say(fmt::format("warning: records are older than the retention.ms of topic '{}', which may delete them at once",
+                  name_));
+  limits_ = TopicLimits();
+}
+
+}  // namespace klamm::tools
