@@ -156,6 +156,7 @@ def check_completion(installed, work):
         "acls",
         "delete-records",
         "redrive",
+        "copy",
         "registry",
         "status",
         "top",

@@ -94,13 +94,13 @@ PropertyMap defaultProperties() {
 
 /// Reads the file of these options.
 PropertyMap propertiesInFile(const Arguments& arguments, const ConfigOptions& options) {
-  const bool isForClient = options.file == "command-config";
+  const bool isForClient = options.file.ends_with("command-config");
   // The other files have separators, such as ", ".
   const auto blanks = isForClient ? Properties::EndBlanks::Drop : Properties::EndBlanks::Keep;
   for (const std::string_view option : {options.file, options.deprecatedFile}) {
     if (!option.empty() && arguments.has(option)) return loadProperties(arguments.required(option), blanks);
   }
-  return isForClient ? defaultProperties() : PropertyMap();
+  return options.file == "command-config" ? defaultProperties() : PropertyMap();
 }
 
 }  // namespace

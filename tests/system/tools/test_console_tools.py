@@ -339,7 +339,7 @@ class ToolsTest(SystemTest):
         short, whole = (run(BIN / "klamm", *words).stdout.decode() for words in ([], ["help", "--all"]))
         names = re.findall(r"^  (?!klamm)(\S+(?: \S+)?)  ", short, re.M)
         self.assertEqual(
-            names[:9], ["cluster start", "explore", "send", "tail", "status", "lag", "doctor", "ui", "topics"]
+            names[:10], ["cluster start", "explore", "send", "tail", "copy", "status", "lag", "doctor", "ui", "topics"]
         )
         self.assertEqual(("dump-log" in short, "dump-log" in whole), (False, True))
         start, *steps = re.findall(r"^  klamm (.*)", short, re.M)
