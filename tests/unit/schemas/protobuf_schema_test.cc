@@ -358,7 +358,8 @@ TEST(ProtobufFormat, OnlyAnOpenEnumTakesUndeclaredNumbers) {
   KLAMM_NEEDS_PROTOBUF;
   const std::string text = "message M { enum E { A = 0; B = 1; } optional E e = 1; }";
   EXPECT_EQ(encoded(proto(text), R"({"e":1})"), "\x08\x01");
-  EXPECT_THAT(encoded(proto(text), R"({"e":99})"), HasSubstr("but found 99"));
+  EXPECT_THAT(encoded(proto(text), R"({"e":99})"),
+              ::testing::AllOf(HasSubstr("expected"), ::testing::Not(HasSubstr("99"))));
   EXPECT_EQ(encoded(proto("syntax = 'proto3';" + text), R"({"e":99})"), "\x08\x63");
 }
 

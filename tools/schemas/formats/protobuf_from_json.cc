@@ -19,9 +19,7 @@
 namespace klamm::formats {
 namespace {
 
-[[noreturn]] void refuse(std::string_view wanted, const JsonTree& found) {
-  throw BadField{fmt::format("expected {}, but found {}", wanted, excerptOf(found))};
-}
+[[noreturn]] void refuse(std::string_view wanted) { throw BadField{fmt::format("expected {}", wanted)}; }
 
 void putVarint(std::string& out, std::uint64_t value) {
   for (; value > 0x7f; value >>= 7) out += static_cast<char>(value | 0x80);
@@ -42,7 +40,7 @@ double realOf(const Field& field, const JsonTree& json) {
   if (json.text == "Infinity") return std::numeric_limits<double>::infinity();
   if (json.text == "-Infinity") return -std::numeric_limits<double>::infinity();
   const auto inner = JsonTree::parse(json.text, 1);
-  if (!inner || inner->type != JsonType::Number) refuse(typeOf(field), json);
+  if (!inner || inner->type != JsonType::Number) refuse(typeOf(field));
   return inner->number;
 }
 
@@ -50,7 +48,7 @@ template <class Integer>
 std::uint64_t integerOf(const Field& field, const JsonTree& json) {
   auto value = parseDecimal<Integer>(json.text);
   if (!value) value = parseDecimal<Integer>(avro::unscaledText(json.text, 20, 0).value_or(""));  // such as 1e3
-  if (!value) refuse(typeOf(field), json);
+  if (!value) refuse(typeOf(field));
   return static_cast<std::uint64_t>(*value);
 }
 
@@ -74,7 +72,7 @@ std::uint64_t bitsOf(const Field& field, const JsonTree& json) {
     case Field::CPPTYPE_ENUM:
       if (json.type == JsonType::Null && takesNull(field)) return 0;
       if (const auto* known = field.enum_type()->FindValueByName(json.text)) return known->number();
-      if (!allowsNumber(*field.enum_type(), integerOf<std::int32_t>(field, json))) refuse(typeOf(field), json);
+      if (!allowsNumber(*field.enum_type(), integerOf<std::int32_t>(field, json))) refuse(typeOf(field));
       [[fallthrough]];
     case Field::CPPTYPE_INT32:
       return integerOf<std::int32_t>(field, json);
@@ -88,11 +86,11 @@ std::uint64_t bitsOf(const Field& field, const JsonTree& json) {
       return std::bit_cast<std::uint64_t>(realOf(field, json));
     case Field::CPPTYPE_FLOAT: {
       const double real = realOf(field, json);
-      if (std::isfinite(real) && std::isinf(static_cast<float>(real))) refuse("float", json);
+      if (std::isfinite(real) && std::isinf(static_cast<float>(real))) refuse("float");
       return std::bit_cast<std::uint32_t>(static_cast<float>(real));
     }
     default:
-      if (json.text != "true" && json.text != "false") refuse("bool", json);  // a map's keys are in quotes
+      if (json.text != "true" && json.text != "false") refuse("bool");  // a map's keys are in quotes
       return json.text == "true" ? 1 : 0;
   }
 }
@@ -109,18 +107,18 @@ std::string rawBytes(const Field& field, const JsonTree& json) {
   if (bytes && (field.type() == Field::TYPE_STRING || (field.type() == Field::TYPE_FLOAT && bytes->size() == 4) ||
                 (field.type() == Field::TYPE_DOUBLE && bytes->size() == 8)))
     return *bytes;
-  refuse(typeOf(field), json);
+  refuse(typeOf(field));
 }
 
 std::string scalarBytes(const Field& field, const JsonTree& json) {
   const WireType type = wireTypeOf(field);
   if (json.type == JsonType::Object) return rawBytes(field, json);
   if (type == WireType::Sized) {
-    if (json.type != JsonType::String) refuse("a string", json);
+    if (json.type != JsonType::String) refuse("a string");
     if (field.type() == Field::TYPE_STRING) return json.text;
     auto bytes = fromBase64(json.text);
     if (!bytes) bytes = fromBase64Url(json.text);
-    if (!bytes) refuse("base64", json);
+    if (!bytes) refuse("base64");
     return *std::move(bytes);
   }
   std::uint64_t bits = bitsOf(field, json);
@@ -200,13 +198,13 @@ class ProtoEncoder {
     const std::string_view fraction = std::string_view(json.text).substr(json.text.find('.') + 1);
     if (type.name() != "FieldMask" && json.text.find('.') != std::string::npos &&
         fraction.substr(0, fraction.find_first_not_of("0123456789")).find_first_not_of('0', 9) != std::string::npos)
-      refuse("at most 9 digits after the point", json);
+      refuse("at most 9 digits after the point");
     // libprotobuf would expand the mask "a(b,c)" to "a.b,a.c", without a limit.
     if (json.type != JsonType::String || json.text.find('(') != std::string::npos ||
         !pb::util::JsonStringToMessage(literal, compiled.get()).ok() ||
         !pb::util::MessageToJsonString(*compiled, &printed).ok()) {
-      if (type.name() == "Timestamp") refuse(R"(a time such as "2026-01-31T12:00:00Z")", json);
-      refuse(type.name() == "Duration" ? R"(a duration such as "1.5s")" : R"(paths such as "a.b,c")", json);
+      if (type.name() == "Timestamp") refuse(R"(a time such as "2026-01-31T12:00:00Z")");
+      refuse(type.name() == "Duration" ? R"(a duration such as "1.5s")" : R"(paths such as "a.b,c")");
     }
     return compiled->SerializeAsString();
   }
@@ -214,15 +212,15 @@ class ProtoEncoder {
   std::string any(const pb::Descriptor& type, const JsonTree& json) {
     if (json.type == JsonType::Object && json.items.empty()) return {};
     const JsonTree* url = json.find("@type");
-    if (!url) refuse(R"(an object with "@type")", json);
+    if (!url) refuse(R"(an object with "@type")");
     std::string out = member(*type.field(0), *url);
     if (const JsonTree* bytes = json.find("@bytes"); bytes && json.items.size() == 2)
       return out + member(*type.field(1), *bytes);
     const pb::Descriptor* inner = typeOfUrl(root_, url->text);
-    if (!inner) refuse("a type of this schema or its imports", *url);
+    if (!inner) refuse("a type of this schema or its imports");
     const bool isObject = jsonFormOf(*inner) == JsonForm::Object;
     const JsonTree* value = json.find("value");
-    if (!isObject && (!value || json.items.size() != 2)) refuse(R"("@type" and "value")", json);
+    if (!isObject && (!value || json.items.size() != 2)) refuse(R"("@type" and "value")");
     const std::string bytes = isObject ? object(*inner, json, url) : message(*inner, *value);
     if (!bytes.empty()) putField(out, 2, WireType::Sized, bytes);
     return out;
@@ -230,7 +228,7 @@ class ProtoEncoder {
 
   /// Writes fields in the order of their numbers, so that equal keys go to the same partition.
   std::string object(const pb::Descriptor& type, const JsonTree& json, const JsonTree* skipped) {
-    if (json.type != JsonType::Object) refuse("an object", json);
+    if (json.type != JsonType::Object) refuse("an object");
     if (const JsonTree* item = json.repeatedItem()) throw BadField{"the field appears twice", '.' + item->key};
     std::map<int, std::string> members;
     std::map<int, std::string> chosen;
@@ -241,7 +239,7 @@ class ProtoEncoder {
         const Field* field = fieldNamed(type, item.key);
         if (!field && item.key == "@bytes") {
           const auto bytes = item.type == JsonType::String ? fromBase64(item.text) : std::nullopt;
-          if (!bytes || !unknown.ParseFromString(*bytes)) refuse("Protobuf fields in base64", item);
+          if (!bytes || !unknown.ParseFromString(*bytes)) refuse("Protobuf fields in base64");
           members[std::numeric_limits<int>::max()] = *bytes;
           continue;
         }
@@ -284,7 +282,7 @@ class ProtoEncoder {
 
   std::string repeated(const Field& field, const JsonTree& json) {
     if (json.type != (field.is_map() ? JsonType::Object : JsonType::Array))
-      refuse(field.is_map() ? "an object" : "an array", json);
+      refuse(field.is_map() ? "an object" : "an array");
     std::string out;
     std::string packed;
     std::set<std::string> keys;
