@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include "common/terminal.h"
 #include "schemas/decoder.h"
 #include "serdes/registry_client.h"
 
 namespace klamm::tools::schemas {
 namespace {
+
+constexpr const char* kValidateKey = "json.fail.invalid.schema";
 
 /// Replaces the version -1 in the references, so that we register the same versions that we parse.
 Result<serdes::SchemaSource> pinAndResolve(serdes::RegistryCall call, Schema& schema) {
@@ -39,7 +42,8 @@ Result<std::optional<RegisteredSchema>> latestSchema(const Registry& registry, s
 }
 
 Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key,
-                 const FieldEncoding& value, const std::function<void()>& checkTopic)
+                 const FieldEncoding& value, const std::function<void()>& checkTopic,
+                 const std::function<void(const std::string&)>& warn)
     : registry_(openRegistry(properties)),
       key_{SerializationRole::Key, "key", key.advice},
       value_{SerializationRole::Value, "value", value.advice} {
@@ -48,14 +52,17 @@ Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const 
     if (!choice) continue;
     if (const Status status = prepare(*field, *choice, registryConfig(properties), topic, checkTopic); !status)
       throw std::runtime_error(fmt::format("cannot use the {}'s schema: {}", field->name, status.error().context()));
+    if (!field->validator)
+      warn(fmt::format("the {} is not validated: {}", field->name, field->validator.error().context()));
   }
 }
 
+void Encoder::printWarning(const std::string& warning) { say("warning: " + warning); }
+
 Status Encoder::Field::use(const serdes::SchemaSource& source, const SchemaChoice& choice) {
   KLAMM_TRY_ASSIGN(schema, formats::parseRegisteredSchema(source, choice.style));
-  if (validatesJson && source.type == SchemaType::Json) {
-    KLAMM_TRY_ASSIGN(validate, serdes::jsonValidator(source));
-  }
+  validator =
+      validatesJson && source.type == SchemaType::Json ? serdes::jsonValidator(source) : serdes::JsonValidator();
   const bool namesRecord = source.type != SchemaType::Protobuf && choice.message == schema->recordName({});
   KLAMM_TRY_ASSIGN(message, schema->findMessage(namesRecord ? "" : choice.message));
   return {};
@@ -79,12 +86,17 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
   KLAMM_TRY_ASSIGN(auto settings, serdes::WriterSettings::from(config, field.role));
   if (settings.latestTtl)
     return fail(ErrorCode::InvalidClientConfig, "the tools look up a schema only once: remove latest.cache.ttl.sec");
-  field.validatesJson = settings.validateJson;
+  field.validatesJson = settings.validateJson || !config.has(kValidateKey);
   field.isMessageFixed =
       !choice.message.empty() || (!choice.id && settings.strategy != serdes::SubjectStrategy::TopicName);
+  const auto use = [&](const serdes::SchemaSource& source) -> Status {
+    KLAMM_TRY(field.use(source, choice));
+    if (settings.validateJson && !field.validator) return fail(field.validator.error());
+    return {};
+  };
   if (choice.own) {
     KLAMM_TRY_ASSIGN(const auto source, pinAndResolve(registry_->call(), *choice.own));
-    KLAMM_TRY(field.use(source, choice));
+    KLAMM_TRY(use(source));
     choice.message = field.schema->recordName(field.message);
     if (checkTopic) checkTopic();
   } else {
@@ -96,7 +108,7 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
   serdes::WriterRequest request{settings, subject, choice.own};
   request.needsSource = choice.own && choice.own->type == SchemaType::Protobuf;
   KLAMM_TRY_ASSIGN(const auto found, registry_->writerSchema(request));
-  if (!settings.usesOwnSchema() || request.needsSource) KLAMM_TRY(field.use(found->source, choice));
+  if (!settings.usesOwnSchema() || request.needsSource) KLAMM_TRY(use(found->source));
   field.registered = found->registered;
   KLAMM_TRY_ASSIGN(field.tag, serdes::SchemaTag::of(found->registered, settings.form, field.message));
   return {};
@@ -118,7 +130,7 @@ void Encoder::encode(Field& field, std::optional<std::string_view>& data, std::s
       throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));
   };
   require(field.selectMessage(message));
-  if (field.validate) require(field.validate(*data));
+  if (field.validator && *field.validator) require((*field.validator)(*data));
   field.bytes.clear();
   field.tag.write(field.role, record.headers, field.bytes);
   require(field.schema->fromJson(*data, field.message, field.bytes));

@@ -43,8 +43,12 @@ class Encoder {
 
   /// Registers or finds the schemas, as the serializers' keys in `properties` say. Blocks. Throws std::runtime_error.
   /// `checkTopic` runs before a valid schema is registered, and may throw to prevent that.
+  ///
+  /// Unlike a serializer, it validates against a JSON Schema by default. If the validator cannot use the schema, it
+  /// calls `warn`, or throws if json.fail.invalid.schema is set to true.
   Encoder(const PropertyMap& properties, const std::string& topic, const FieldEncoding& key, const FieldEncoding& value,
-          const std::function<void()>& checkTopic = {});
+          const std::function<void()>& checkTopic = {},
+          const std::function<void(const std::string&)>& warn = printWarning);
 
   /// Replaces the JSON in `record` with bytes that are valid until the next call. Null stays null. The first plain
   /// field may block. Throws std::invalid_argument with the path of the field.
@@ -66,12 +70,13 @@ class Encoder {
     serdes::SchemaTag tag = {};
     Bytes bytes = {};
     bool validatesJson = false;
-    serdes::JsonValidator validate = {};
+    Result<serdes::JsonValidator> validator = {};  ///< null if there is nothing to validate
 
     Status use(const serdes::SchemaSource& source, const SchemaChoice& choice);
     Status selectMessage(std::string_view messageName);
   };
 
+  static void printWarning(const std::string& warning);
   Status prepare(Field& field, SchemaChoice choice, const Config& config, const std::string& topic,
                  const std::function<void()>& checkTopic);
   void encode(Field& field, std::optional<std::string_view>& data, std::string_view message, Record& record);

@@ -217,13 +217,35 @@ class SchemaTools(RecordCommandTest):
             self.assertEqual((done.stdout, done.stderr.decode().count(warning)), (b"{}\n{}\n", 1))
         self.assertIn(warning, self.console.post("search", topic="both", text="{}")["records"][0]["value"]["warning"])
 
-    def test_json_is_validated_on_request(self):
-        words, schema = ["checked", "--schema=/dev/stdin", "--schema-type=json"], b'{"minimum": 1}'
-        self.send(*words, "0", data=schema)
-        words += ["-X", "json.fail.invalid.schema=true"]
-        self.send(*words, "1", data=schema)
-        self.assert_fails("violates minimum 1", "send", *words, "0", data=schema)
-        self.assertEqual([record["value"] for record in self.records("checked")], [0, 1])
+    def test_json_is_validated_unless_that_is_turned_off(self):
+        schema = b'{"properties": {"pin": {"type": "integer"}}}'
+        words, bad = ["checked", "--schema=/dev/stdin", "--schema-type=json"], '{"pin":"hunter2"}'
+        self.send(*words, '{"pin":1}', data=schema)
+        reader = options("reader", {"schema.registry.url": self.url, "use.latest.version": "true"})
+        for value, cause in ((bad, 'at $.pin: it violates type "integer"'), ('{"pin":"hunter2', "invalid JSON")):
+            for command in (["send", "checked", "--schema=latest"], ["console-producer", "--topic=checked", *reader]):
+                done = run(*self.command(*command), data=value.encode(), check=False)
+                self.assertEqual(done.returncode, 1)
+                self.assertIn(cause, done.stderr.decode())
+                self.assertNotIn("hunter2", done.stderr.decode())
+        self.assert_fails(r"at \$\.pin", "send", *words, bad, data=schema)
+        self.send(*words, "-X", "json.fail.invalid.schema=false", bad, data=schema)
+        self.assertEqual([record["value"]["pin"] for record in self.records("checked")], [1, "hunter2"])
+
+    def test_a_json_schema_beyond_the_validator_gives_a_warning(self):
+        words, schema = [
+            "send",
+            "lookahead",
+            "--schema=/dev/stdin",
+            "--schema-type=json",
+            '"a"',
+        ], b'{"pattern":"(?!b)"}'
+        self.assert_fails("cannot validate", *words, "-X", "json.fail.invalid.schema=true", data=schema)
+        self.assertEqual(run(*self.command(*words), data=schema).stderr.count(b"the value is not validated"), 1)
+        form = {"topic": "lookahead", "value": '"c"', "headers": []}
+        sent = self.console.post("send", valueSchema=str(self.latest("lookahead-value")["id"]), **form)
+        self.assertIn("the value is not validated", sent["warnings"][0])
+        self.assertEqual([record["value"] for record in self.records("lookahead")], ["a", "c"])
 
     def test_a_replaced_key_loses_its_schema_header(self):
         self.send("rekeyed", "--json", "--key=x", data=self.tail("avro-header-python", "--json", "--raw"))
@@ -231,7 +253,7 @@ class SchemaTools(RecordCommandTest):
 
     def test_bytes_from_tail_are_encoded_as_json_but_never_twice(self):
         self.send("bytes", '{"a":1}')
-        words = ["bytes", "--json", "--schema", FILES / "order.json"]
+        words = ["bytes", "--json", "--schema", FILES / "order.json", "-X", "json.fail.invalid.schema=false"]
         self.send(*words, data=self.tail("bytes", "--json") + b'{"value":"1"}\n')
         for source in ("json-prefix-python", "avro-header-python"):
             self.assert_fails("already encoded", "send", *words, data=self.tail(source, "--json", "--raw"))
