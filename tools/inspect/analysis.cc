@@ -189,26 +189,51 @@ std::optional<double> Analysis::rateOf(std::optional<RateMeter>& meter, std::opt
   return meter->add(*records, now);
 }
 
+MaybeOffset Analysis::previousCommit(const GroupStatus& group, const TopicPartition& partition,
+                                     const Snapshot& snapshot) const {
+  const GroupStatus* before = previous_.group(group.id);
+  if (before == nullptr || !isSameTopic(snapshot.topic(partition.topic), previous_.topic(partition.topic))) return {};
+  return committedIn(*before, partition);
+}
+
+/// Returns how many records a group has finished since the previous snapshot, without those that a reset has skipped.
+/// A reset has neither a member nor a leader epoch. The commits of some frameworks, such as Flink, look the same, but
+/// keep moving forwards. They count from their second step.
+std::optional<double> Analysis::consumedRecords(const GroupStatus& group, const Snapshot& snapshot,
+                                                GroupProgress& progress, TimePoint now) const {
+  const GroupStatus* before = previous_.group(group.id);
+  const bool hasMembers = !group.members.empty() || (before != nullptr && !before->members.empty());
+  const bool isRepeated =
+      !group.isShareGroup() && progress.possibleResetAt && now - *progress.possibleResetAt <= RateMeter::kLongestPause;
+  std::optional<double> records;
+  bool hasGoneBack = false;
+  for (const GroupPartition& consumed : group.partitions) {
+    const MaybeOffset committed = previousCommit(group, consumed.partition, snapshot);
+    const MaybeOffset step = offsetDistance(committed, consumed.committed);
+    const bool mayBeReset = step > 0 && !hasMembers && !consumed.hasLeaderEpoch;
+    if (mayBeReset) progress.possibleResetAt = now;
+    hasGoneBack |= step && consumed.committed < committed;
+    addKnown(records, mayBeReset && !isRepeated ? MaybeOffset(0) : step);
+  }
+  if (hasGoneBack) progress.possibleResetAt.reset();
+  return records;
+}
+
 /// Sets a group's rate, and returns since when its conditions have held.
 Analysis::GroupProgress Analysis::trackProgress(GroupStatus& group, const Snapshot& snapshot, TimePoint now) {
   GroupProgress& known = groupProgress_[group.id];
-  GroupProgress progress{.meter = std::move(known.meter)};
-  std::optional<double> finished;
+  GroupProgress progress{.meter = std::move(known.meter), .possibleResetAt = known.possibleResetAt};
   if (group.isRebalancing())
     progress.rebalancing = now - previousAt_ > kLongestGap ? now : known.rebalancing.value_or(now);
-  const GroupStatus* before = previous_.group(group.id);
   for (const GroupPartition& consumed : group.partitions) {
-    MaybeOffset committed;
-    if (before != nullptr &&
-        isSameTopic(snapshot.topic(consumed.partition.topic), previous_.topic(consumed.partition.topic)))
-      committed = committedIn(*before, consumed.partition);
-    addKnown(finished, offsetDistance(committed, consumed.committed));
     if (consumed.isAssigned() && consumed.lag > 0 && !progress.rebalancing) {
       const auto earlier = known.stalled.find(consumed.partition);
-      const bool isStillStalled = committed == consumed.committed && earlier != known.stalled.end();
+      const bool isStillStalled =
+          earlier != known.stalled.end() && previousCommit(group, consumed.partition, snapshot) == consumed.committed;
       progress.stalled[consumed.partition] = isStillStalled ? earlier->second : now;
     }
   }
+  const auto finished = consumedRecords(group, snapshot, progress, now);
   group.rate = rateOf(progress.meter, finished, group.isShareGroup() ? Millis(0) : RateMeter::kUsualPause, now);
   return progress;
 }

@@ -23,8 +23,13 @@ class Analysis {
     std::optional<TimePoint> rebalancing = {};
     std::map<TopicPartition, TimePoint> stalled = {};
     std::optional<RateMeter> meter = {};
+    std::optional<TimePoint> possibleResetAt = {};
   };
 
+  std::optional<double> consumedRecords(const GroupStatus& group, const Snapshot& snapshot, GroupProgress& progress,
+                                        TimePoint now) const;
+  [[nodiscard]] MaybeOffset previousCommit(const GroupStatus& group, const TopicPartition& partition,
+                                           const Snapshot& snapshot) const;
   GroupProgress trackProgress(GroupStatus& group, const Snapshot& snapshot, TimePoint now);
   std::optional<double> rateOf(std::optional<RateMeter>& meter, std::optional<double> records,
                                Duration shortestFirstStep, TimePoint now) const;

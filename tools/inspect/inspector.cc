@@ -92,7 +92,8 @@ void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, 
     assigned.shrink_to_fit();
   }
   std::map<TopicPartition, GroupPartition> partitions;
-  for (const auto& [name, committed] : offsets) partitions[name].committed = committed.offset;
+  for (const auto& [name, committed] : offsets)
+    partitions[name] = {.committed = committed.offset, .hasLeaderEpoch = committed.leaderEpoch.has_value()};
   setPartitions(group, std::move(partitions));
 }
 

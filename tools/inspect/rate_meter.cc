@@ -9,8 +9,6 @@ namespace {
 constexpr Millis kRateWindow{10'500};
 /// The window grows to hold this many steps.
 constexpr std::size_t kFewestSteps = 5;
-/// A longer pause separates two flows. Some applications commit once a minute.
-constexpr Millis kLongestPause{65'000};
 
 bool isOverdue(Duration idleTime, Duration pause) { return idleTime > pause + pause / 4 + Millis(2000); }
 

@@ -14,6 +14,8 @@ class RateMeter {
  public:
   /// The default of auto.commit.interval.ms.
   static constexpr Millis kUsualPause{5000};
+  /// A longer pause separates two flows. Some applications commit once a minute.
+  static constexpr Millis kLongestPause{65'000};
 
   /// Nothing shows how long the first step took. The meter assumes at least `shortestFirstStep`.
   RateMeter(TimePoint start, Duration shortestFirstStep) : sampledAt_(start), firstStep_(shortestFirstStep) {}

@@ -92,7 +92,8 @@ struct TopicStatus {
 /// A partition that a group has committed or is assigned.
 struct GroupPartition {
   TopicPartition partition = {};
-  MaybeOffset committed = {};  ///< in a share group: the start offset
+  MaybeOffset committed = {};   ///< in a share group: the start offset
+  bool hasLeaderEpoch = false;  ///< most consumers commit one, and a reset does not
   MaybeOffset highWatermark = {};
   MaybeOffset lag = {};                   ///< in a share group, it excludes the finished records after the start offset
   std::vector<std::size_t> members = {};  ///< indexes into GroupStatus::members; several in a share group

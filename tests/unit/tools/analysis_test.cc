@@ -47,6 +47,34 @@ TEST_F(SnapshotAnalysis, RatesBelongToATopicId) {
   EXPECT_EQ(result.groups[0].rate, std::nullopt);
 }
 
+TEST_F(SnapshotAnalysis, AResetIsNoConsumption) {
+  group = {.id = "g", .state = "Empty"};
+  read.members = {};
+  after(1);
+  for (const int offset : {100, 10, 100}) {
+    read.committed = offset;
+    EXPECT_THAT(after(5), StartsWith("no-members"));
+    EXPECT_EQ(result.groups[0].rate, 0.0) << offset;
+  }
+}
+
+TEST_F(SnapshotAnalysis, ConsumersWithoutMembershipHaveARate) {
+  group = {.id = "g", .state = "Empty"};
+  read.members = {};
+  for (const bool hasLeaderEpoch : {true, false}) {
+    analysis = {};
+    read.hasLeaderEpoch = hasLeaderEpoch;
+    read.committed = 40;
+    after(1);
+    read.committed = 50;
+    after(5);
+    EXPECT_EQ(result.groups[0].rate, hasLeaderEpoch ? 2.0 : 0.0);
+    read.committed = 60;
+    after(5);
+    EXPECT_EQ(result.groups[0].rate, 2.0);
+  }
+}
+
 TEST_F(SnapshotAnalysis, AFlowInStepsHasASteadyRateUntilItStops) {
   after(0);
   for (const int pause : {1, 3, 5, 7, 30, 60}) {
