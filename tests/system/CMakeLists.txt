@@ -156,6 +156,8 @@ klamm_system_test(system.schemas.schema_exchange TIER full FEATURES CURL PROTOC 
 klamm_system_test(system.tools.bad_input TIER quick TARGETS programs)
 klamm_system_test(system.tools.client_files TIER quick TARGETS programs klamm-test-certificates)
 klamm_system_test(system.tools.browser TIER full FEATURES CURL PROTOBUF TARGETS programs NEEDS chromium)
+klamm_on_kafka(system.tools.browser kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_browser.py AnyCluster
+               TARGETS programs NEEDS chromium)
 klamm_test(system.tools.random_walk LONG "random clicks, keys and faults in the web console, with HTML in every field"
            TARGETS programs NEEDS chromium COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/random_walk.py)
 klamm_system_test(system.tools.config_tools TIER full TARGETS programs NEEDS kafka)

@@ -57,6 +57,15 @@ SnapshotView Collector::scrape() {
   return {.error = "the cluster did not respond in time"};
 }
 
+std::vector<std::string> Collector::liveBrokers() {
+  const MutexLock lock(mutex_);
+  std::vector<std::string> addresses;
+  if (wasIdle_ || !view_.snapshot || !view_.error.empty()) return addresses;
+  for (const inspect::NodeStatus& node : view_.snapshot->nodes)
+    if (node.state == inspect::NodeStatus::State::Up) addresses.push_back(node.address);
+  return addresses;
+}
+
 void Collector::refresh() {
   const MutexLock lock(mutex_);
   isUrgent_ = true;

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/mutex.h"
 #include "base/thread.h"
@@ -32,6 +33,8 @@ class Collector {
   [[nodiscard]] SnapshotView view(const PageNeeds& needs);
   /// Waits for a new snapshot of all offsets and groups, for less than Prometheus's default timeout.
   [[nodiscard]] SnapshotView scrape();
+  /// Returns the addresses of the brokers that respond and are not fenced. Returns none without a current snapshot.
+  [[nodiscard]] std::vector<std::string> liveBrokers();
   /// Takes the next snapshot early, because something has changed.
   void refresh();
   /// Ends all waits.

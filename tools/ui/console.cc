@@ -14,6 +14,7 @@
 #include "ui/assets.h"
 #include "ui/collector.h"
 #include "ui/pages.h"
+#include "ui/writes.h"
 
 namespace klamm::tools::ui {
 namespace {
@@ -27,6 +28,7 @@ constexpr int kForbidden = 403;
 constexpr int kNotFound = 404;
 constexpr int kBadGateway = 502;
 constexpr int kUnavailable = 503;
+constexpr int kGatewayTimeout = 504;
 constexpr std::size_t kTokenBytes = 24;
 constexpr std::string_view kApi = "/api/";
 
@@ -35,6 +37,7 @@ http::ServerOptions serverOptions(const ConsoleOptions& options) {
           .host = options.host,
           .port = options.port,
           .allowedHosts = options.allowedHosts,
+          .threads = 3 * std::size_t{Actions::kMaxOfOneKind},
           .maxBodyBytes = options.isMetricsOnly ? 0 : std::size_t{2} << 20,
           .headers = {{"Content-Security-Policy",
                        "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; "
@@ -74,7 +77,7 @@ class Console::Routes {
       : options(std::move(given)),
         timeline_(timeline),
         collector_(options.client, options.timeout, timeline, options.own.has_value()),
-        actions_(options) {
+        actions_(options, collector_) {
     auto opened = http::Server::open(serverOptions(options), [this](const auto& request) { return respond(request); });
     if (!opened) throw std::runtime_error(opened.error().context());
     server = *std::move(opened);
@@ -82,6 +85,7 @@ class Console::Routes {
   }
   ~Routes() {
     collector_.stop();
+    actions_.stop();
     server.reset();
   }
 
@@ -124,6 +128,8 @@ class Console::Routes {
       return response;
     } catch (const std::invalid_argument& error) {
       return {kBadRequest, std::string(error.what()) + "\n"};
+    } catch (const UnknownOutcome& error) {
+      return {kGatewayTimeout, std::string(error.what()) + "\n"};
     } catch (const std::runtime_error& error) {
       return {kBadGateway, std::string(error.what()) + "\n"};
     }

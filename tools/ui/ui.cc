@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/read_file.h"
+#include "base/read_text.h"
 #include "base/text.h"
 #include "common/duration_option.h"
 #include "common/terminal.h"
@@ -35,7 +35,7 @@ constexpr std::uint16_t kExporterPort = 9308;
 std::string readToken(const std::string& path) {
   constexpr std::size_t kShortest = 16;
   constexpr std::size_t kLongest = 256;
-  const auto text = readFile(path);
+  const auto text = readText(path, ErrorCode::IoFailed, /*maxMiB=*/1);
   if (!text) throw ToolError(text.error().context());
   const std::string token(trimmed(*text));
   const bool isPlain = lowerCase(token).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-._~+/=") == token.npos;

@@ -4,6 +4,7 @@
 import contextlib
 import http.server
 import json
+import os
 import pathlib
 import re
 import threading
@@ -13,9 +14,10 @@ import urllib.parse
 from hostile_cluster import hostile_cluster, html, watched_tab
 from klammtest import harness
 from klammtest.run import klamm, reserve_ports, wait_until
-from klammtest.ui import Console, chromium, playwright
+from klammtest.ui import Console, chromium, commit_start, playwright
 
 ABOVE_DOUBLE = 2**53 + 1
+FITS_ITS_CELL = "(name) => [name, name.closest('td')].every((box) => box.scrollWidth <= box.clientWidth)"
 
 
 def setUpModule():
@@ -47,6 +49,44 @@ class BrowserTest(unittest.TestCase):
 
     def see_values(self, values):
         expect(self.page.locator(".records td:last-child")).to_have_text([str(value) for value in values])
+
+    def submit(self, label, verb, **fields):
+        self.press(label)
+        for name, text in fields.items():
+            self.page.locator(f"dialog[open] [name={name}]").fill(text)
+        self.press(verb)
+
+    def write_everything(self, name, **settings):
+        """Uses each form once, on a new topic and group."""
+        self.go("topic")
+        self.submit("Create topic", "Create", topic=name, partitions="3", **settings)
+        self.see(f"Created {name}")
+        self.go("records", topic=name)
+        for partition in "012":
+            self.submit("Send a record", "Send", value="tea", partition=partition)
+            self.see(f"Stored in partition {partition} of {name} at offset 0")
+        self.see_values(3 * ["tea"])
+        commit_start(self.live_bootstrap(), name, f"{name}:0")
+        self.go("groups", group=name)
+        self.see("1 record behind")
+        self.submit("Reset offsets", "Reset")
+        self.see(f"Reset the offsets of {name}", "3 records behind")
+        self.submit("Delete group", "Delete")
+        self.see(f"Deleted {name}", "Lag counts the records")
+        self.go("topic", topic=name)
+        self.submit("Delete topic", "Delete", name=name)
+        self.see("Choose a topic")
+        expect(self.page.get_by_title(name, exact=True)).to_have_count(0)
+
+    def live_bootstrap(self):
+        return ",".join(node["address"] for node in self.console.call("cluster")["nodes"] if node["state"] == "up")
+
+
+class AnyCluster(BrowserTest):
+    def test_each_form_writes(self):
+        cluster = self.enterContext(contextlib.closing(harness.cluster()))
+        self.open(self.enterContext(Console("ui", "-b", cluster.bootstrap, "--allow-writes")))
+        self.write_everything(f"browser-{os.getpid()}")
 
 
 class Pages(BrowserTest):
@@ -84,15 +124,16 @@ class Pages(BrowserTest):
         self.press("Reset")
         self.see("0 records behind")
 
-    def test_a_long_name_keeps_its_end_and_a_topic_has_readable_figures(self):
+    def test_a_long_name_is_shown_whole_and_a_topic_has_readable_figures(self):
         name = "long." * 30 + "v2"
         self.console.create_topic(name)
         self.console.send(name, b"x" * 20_480)
         self.open(self.console)
         shown = self.page.get_by_title(name)
-        expect(shown).to_have_attribute("data-end", re.compile(r"^.{13,60}\.v2$"))
-        self.page.set_viewport_size({"width": 390, "height": 800})
-        expect(shown).to_have_attribute("data-end", re.compile(r"^.{1,12}\.v2$"))
+        for width in (1280, 390):
+            self.page.set_viewport_size({"width": width, "height": 800})
+            expect(shown).to_have_text(name)
+            self.assertTrue(shown.evaluate(FITS_ITS_CELL), width)
         shown.click()
         self.see(name, "20 KiB on disk", "7 days", "unlimited")
 
@@ -119,6 +160,18 @@ class Pages(BrowserTest):
         self.part("Start").select_option("offset")
         self.part("Offset").fill("156")
         self.see_values([255, 555])
+
+    def test_follow_goes_on_saying_that_it_has_skipped_records(self):
+        self.console.create_topic("flood")
+        self.open(self.console)
+        self.go("records", topic="flood")
+        self.see("No records here")
+        self.console.send("flood", b"x\n" * 2000)
+        self.press("Follow")
+        self.see("Follow has skipped records")
+        self.console.send("flood", b"last\n")
+        self.see_values(["last", *"x" * 50])
+        self.see("Follow has skipped records")
 
     def test_a_large_binary_value_appears_as_hex_and_downloads_whole(self):
         value = b"\x00\xff<b>" * 20_000
@@ -254,6 +307,24 @@ class Schemas(BrowserTest):
             self.see(result)
         self.see_values(['{"id":7}', "{}"])
 
+    def test_the_form_validates_against_a_json_schema(self):
+        options = ["--registry", self.console.ready["registry"], "--schema=/dev/stdin", "--schema-type=json"]
+        self.console.create_topic("json")
+        schema = json.dumps({"properties": {"pin": {"enum": [7, html("choice")]}}})
+        self.console.send("json", schema.encode(), *options, "{}")
+        self.open(self.console, bypass_csp=True)
+        self.go("records", topic="json")
+        self.page.route("**/latest-schemas", lambda route: route.fulfill(status=502, body="a failover"), times=1)
+        self.press("Send a record")
+        self.see("json-value, version 1")
+        self.part("Value").fill('{"pin":"hunter2"}')
+        self.press("Send")
+        self.see("The record for json was not stored", "at $.pin: it violates enum", "<img id=planted")
+        expect(self.page.locator("dialog .banner")).not_to_contain_text("hunter2")
+        self.part("Value").fill('{"pin":7}')
+        self.press("Send")
+        self.see_values(['{"pin":7}', "{}"])
+
     def test_the_form_takes_amounts_and_dates_and_the_page_keeps_their_digits(self):
         total = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}
         day = ["null", {"type": "int", "logicalType": "date"}]
@@ -315,6 +386,71 @@ class Failures(BrowserTest):
         self.see("B+ on disk")
         self.press(f"Start node {leader}")
         self.see(f"Node {leader} joined the ISR", within="Timeline")
+
+    def test_writes_wait_for_a_failover_and_work_after_it(self):
+        self.open(self.enterContext(Console.with_cluster(3, "--override", "offsets.topic.num.partitions=3")))
+        self.console.create_topic("t")
+        commit_start(self.console.bootstrap, "g", "t")
+        for count, (fault, cure) in enumerate((("Cut", "Heal"), ("Pause", "Resume")), 1):
+            self.go("cluster")
+            self.see("3 of 3", "All replicas are in sync")
+            leader = self.console.await_page("topic", topic="t")["content"]["partitions"]["rows"][0]["leader"]
+            node = leader if fault == "Pause" else leader % 3 + 1
+            self.press(f"{fault} node {node}")
+            self.see("Paused" if fault == "Pause" else "Cut off", within="Nodes")
+            self.go("records", topic="t")
+            self.submit("Send a record", "Send", value=fault)
+            self.see("Waiting for the cluster", within="Send a record")
+            self.press("Close")
+            self.press("Send a record")
+            expect(self.part("Value")).to_have_value(fault)
+            expect(self.page.get_by_role("button", name="Send", exact=True)).to_be_disabled()
+            self.press("Close")
+            self.go("cluster")
+            self.see("The record for t is being stored", within="Notices")
+            self.see(f"Stored in partition 0 of t at offset {count - 1}", within="Notices")
+            self.see("2 of 3")
+            self.write_everything(fault.lower(), replicas="2")
+            self.go("cluster")
+            self.press(f"{cure} node {node}")
+        self.go("records", topic="t")
+        self.see_values(["Pause", "Cut"])
+
+    def test_a_write_without_a_confirmation_may_have_happened(self):
+        cluster = self.enterContext(Console.with_cluster(1))
+        cluster.create_topic("t")
+        doubt = "The record for t may have been stored"
+        with Console("ui", "-b", cluster.bootstrap, "--allow-writes", "-X", "delivery.timeout.ms=3000") as console:
+            self.open(console)
+            cluster.post("fault", commands="hold-responses Produce count=100")
+            self.go("records", topic="t")
+            self.submit("Send a record", "Send", value="tea")
+            self.see(doubt, within="Send a record")
+            self.press("Send")
+            self.press("Close")
+            self.see(doubt, within="Notices")
+            self.press("Dismiss")
+            expect(self.part("Notices")).to_be_empty()
+            self.press("Send a record")
+            expect(self.part("Value")).to_have_value("tea")
+        self.press("Send")
+        self.see(doubt, "The console is not responding", within="Send a record")
+
+    def test_a_double_click_kills_once_and_no_node_is_up_after_the_end(self):
+        with Console.with_cluster(3) as console:
+            self.open(console)
+            self.see("3 of 3")
+            self.press("Kill node 3")
+            self.page.get_by_role("button", name="Start node 3").wait_for()
+            faults = []
+            self.page.on("request", lambda request: "api/fault" in request.url and faults.append(request.post_data))
+            self.page.mouse.down(click_count=2)
+            self.page.mouse.up(click_count=2)
+            self.see("2 of 3")
+            self.assertEqual(faults, [])
+        self.see("Cannot reach the console")
+        expect(self.part("Nodes").locator(".badge")).to_have_text(3 * ["Unknown"])
+        expect(self.page.locator(".node button:enabled")).to_have_count(0)
 
     def test_numbers_keep_all_64_bits(self):
         self.open(self.enterContext(Console.with_cluster(1)))

@@ -2,6 +2,8 @@
 """Tests the web console's API without a browser, on the kind of cluster in KLAMM_TEST_CLUSTER."""
 
 import base64
+import concurrent.futures
+import contextlib
 import json
 import os
 import tempfile
@@ -10,7 +12,7 @@ import unittest
 from klammtest import harness
 from klammtest.messages import embedded
 from klammtest.run import BIN, run, wait_until
-from klammtest.ui import Console
+from klammtest.ui import Console, commit_start
 from klammtest.wire import Wire
 
 PAGES = ("cluster", "topic", "records", "groups")
@@ -52,6 +54,20 @@ class AnyCluster(unittest.TestCase):
         console.await_page("topic", lambda content: "topic" not in content, topic=name)
         console.await_page("groups", lambda content: "group" not in content, group=name)
 
+    def test_a_reset_covers_the_partitions_without_a_commit_and_is_no_consumption(self):
+        console, name = self.console, f"ui-reset-{os.getpid()}"
+        console.create_topic(name, 3)
+        for partition in "0112":
+            console.post("send", topic=name, partition=partition, value="a", headers=[])
+        commit_start(self.bootstrap, name, f"{name}:0")
+        console.await_page("groups", lambda content: content["group"]["lag"] == "1", group=name)
+        console.post("reset-group", group=name, to="latest")
+        content = console.await_page(
+            "groups", lambda content: content["partitions"]["total"] == 3 and len(content["rates"]) > 2, group=name
+        )["content"]
+        self.assertEqual([row["committed"] for row in content["partitions"]["rows"]], ["1", "2", "1"])
+        self.assertEqual({rate for _, rate in content["rates"]} - {None}, {0})
+
     def test_a_share_group_is_shown_reset_and_deleted(self):
         console, name = self.console, f"ui-share-{os.getpid()}"
         console.create_topic(name)
@@ -80,8 +96,8 @@ class AnyCluster(unittest.TestCase):
         self.assertEqual({self.console.request(f"/api/{name}?topic=t")[0] for name in WRITES}, {404})
 
     def test_options_open_no_more_than_they_say(self):
-        with tempfile.NamedTemporaryFile("w") as file:
-            print("0123456789abcdef+/=", file=file, flush=True)
+        with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
+            print("\ufeff0123456789abcdef+/=\r", file=file, flush=True)
             with Console("ui", "-b", self.bootstrap, "--token-file", file.name, "--allow-host", "box.test") as console:
                 for path, status in (("/metrics", 200), ("/api/cluster", 401)):
                     self.assertEqual(console.request(path, Authorization="Bearer 0123456789abcdef+/=")[0], status)
@@ -130,6 +146,98 @@ class OwnCluster(unittest.TestCase):
                 self.assertEqual(wire.call("SyncGroup", 1, groupId=group, **member, **sync)["errorCode"], 0)
                 page = console.await_page("groups", lambda content: content["group"]["state"] == "Stable", group=group)
                 self.assertEqual(page["content"]["partitions"]["total"], kept)
+
+
+class Writes(unittest.TestCase):
+    """The faults spare a cluster's own console, so each test starts another."""
+
+    def start(self, nodes, *settings):
+        quick = ("broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300", "offsets.topic.num.partitions=3")
+        self.cluster = self.enterContext(Console.with_cluster(nodes, *(f"--override={entry}" for entry in quick)))
+        self.cluster.create_topic("t", nodes)
+        commit_start(self.cluster.bootstrap, "g", "t")
+        return Console("ui", "-b", self.cluster.bootstrap, "--allow-writes", *(f"-X{entry}" for entry in settings))
+
+    def fault(self, commands):
+        self.cluster.post("fault", commands=commands)
+
+    def write(self, console, action, **fields):
+        fields = {"topic": "t", "value": "v", "headers": [], "group": "g", "to": "latest"} | fields
+        return console.request(f"/api/{action}", json.dumps(fields))
+
+    def await_records(self, count):
+        self.cluster.await_page("topic", lambda content: content["topic"]["records"] == str(count), topic="t")
+
+    def test_a_write_whose_response_is_lost_succeeds_once(self):
+        console = self.enterContext(self.start(1))
+        self.fault("drop-responses Produce")
+        self.assertEqual(self.write(console, "send"), (200, '{"offset":"0","partition":0,"warnings":[]}'))
+        self.await_records(1)
+        topic_id = console.await_page("topic", topic="t")["content"]["topic"]["id"]
+        for fault, action, fields in (
+            ("CreateTopics skip=1", "create-topic", {"topic": "new"}),
+            ("DeleteGroups", "delete-group", {}),
+            ("DeleteTopics", "delete-topic", {"id": topic_id}),
+        ):
+            self.fault(f"drop-responses {fault}")
+            self.assertEqual(self.write(console, action, **fields), (200, "null"), action)
+        self.assertIn("already exists", self.write(console, "create-topic", topic="new")[1])
+        self.assertIn("another topic", self.write(console, "delete-topic", topic="new", id=topic_id)[1])
+
+    def test_only_a_change_without_a_response_has_an_unknown_outcome(self):
+        console = self.enterContext(self.start(1, "delivery.timeout.ms=1000", "default.api.timeout.ms=1000"))
+        for fault, action, status in (
+            ("hold-responses Produce", "send", 504),
+            ("fail-requests Produce INVALID_RECORD", "send", 502),
+            ("hold-responses OffsetFetch", "reset-group", 502),
+            ("hold-responses OffsetCommit", "reset-group", 504),
+            ("hold-responses DeleteGroups", "delete-group", 504),
+            ("hold-responses DeleteTopics", "delete-topic", 504),
+            ("hold-responses CreateTopics skip=1", "create-topic", 504),
+        ):
+            self.fault(fault)
+            self.assertEqual(self.write(console, action, topic="new" if "create" in action else "t")[0], status, fault)
+            self.fault(f"release {fault.split()[1]}")
+
+    def test_without_idempotence_a_record_is_not_retried(self):
+        console = self.enterContext(self.start(1, "enable.idempotence=false"))
+        self.fault("drop-responses Produce")
+        self.assertEqual(self.write(console, "send")[0], 504)
+        self.await_records(1)
+
+    def test_a_waiting_write_does_not_hold_up_the_exit(self):
+        def send():
+            with contextlib.suppress(OSError):
+                self.write(console, "send")
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            with self.start(1, "delivery.timeout.ms=600000", "request.timeout.ms=600000") as console:
+                self.fault("hold-responses Produce")
+                pool.submit(send)
+                self.fault("await-held Produce")
+
+    def test_no_write_asks_a_fenced_node(self):
+        # With this timeout, one request to that node would fail the test.
+        console = self.enterContext(self.start(3, "request.timeout.ms=600000"))
+
+        def await_states(*states):
+            wait_until(lambda: tuple(node["state"] for node in console.call("cluster")["nodes"]) == states, states, 60)
+
+        for fault, cure in (("pause 1", "resume 1"), ("cut 1 2\ncut 1 3", "heal")):
+            await_states("up", "up", "up")
+            self.fault(fault)
+            await_states("down", "up", "up")
+            for number in range(4):
+                for action, fields in (
+                    ("send", {"partition": str(number % 3)}),
+                    ("create-topic", {"topic": f"{fault[:3]}{number}", "replicas": "2"}),
+                    ("reset-group", {}),
+                ):
+                    status, text = self.write(console, action, **fields)
+                    self.assertEqual(status, 200, text)
+                    console.call("cluster")  # as an open page does
+            self.fault(cure)
+        self.await_records(8)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 // The frame around the pages: navigation, keys, themes, and the states in which there is no page to show.
 import { render } from "./vendor/preact.js";
-import { html, link, readRoute, useEffect, useListener, usePolling, usePreference, useState } from "./core.js";
+import { html, link, readRoute, useListener, usePolling, usePreference, useState } from "./core.js";
 import { ClusterPage } from "./cluster.js";
 import { clock, count, duration, sentence, visible } from "./format.js";
 import { GroupsPage } from "./groups.js";
@@ -83,14 +83,15 @@ function ThemeButton() {
   return html`<${IconButton} name="theme" label="Switch the theme" data-key="t" onClick=${() => setTheme(isDark() ? "light" : "dark")} />`;
 }
 
-function Notice() {
-  const [notice, setNotice] = useState(null);
-  useListener("notice", (event) => setNotice(event.detail));
-  useEffect(() => {
-    const timer = setTimeout(() => setNotice(null), 5000);
-    return () => clearTimeout(timer);
-  }, [notice]);
-  return html`<div class="notice" role="status">${notice?.text}</div>`;
+function Notices() {
+  const [notices, setNotices] = useState([]);
+  useListener("notice", ({ detail }) => setNotices((old) => [...old, detail]));
+  useListener("dismiss", ({ detail }) => setNotices((old) => old.filter((notice) => notice !== detail)));
+  const show = ({ text, title, tone, isPending, dismiss }) =>
+    tone
+      ? html`<${Banner} tone=${tone} title=${title} onDismiss=${dismiss}>${text}<//>`
+      : html`<p class="notice ${isPending ? "pending" : ""}">${text}</p>`;
+  return html`<div class="notices" role="status" aria-label="Notices">${notices.map(show)}</div>`;
 }
 
 function Freshness({ data, failure }) {
@@ -109,12 +110,13 @@ function Content({ page, query, data, failure }) {
     ? ["Cannot reach the console", failure.status ? failure.message : "Check that klamm is still running."]
     : ["Cannot read the cluster", data?.error];
   if (!data?.content && !reason) return html`<${Loading}>${data ? `Connecting to ${data.bootstrap}…` : "Loading…"}<//>`;
+  const shown = { ...data, isStale: !!reason, isDisconnected: !!failure };
   if (!data?.content)
     return html`<${Empty} icon="warning" title=${title}>${sentence(reason)} This page keeps trying.<//>
-                ${data?.ownNodes && html`<${Nodes} data=${data} />`}`;
+                ${data?.ownNodes && html`<${Nodes} data=${shown} />`}`;
   return html`
     ${reason && html`<${Banner} tone="bad" title="${title}.">${sentence(reason)} This page shows the state at ${clock(data.takenAt)}.<//>`}
-    <div class="stack ${reason ? "stale" : ""}"><${page.view} data=${data} query=${query} /></div>`;
+    <div class="stack ${reason ? "stale" : ""}"><${page.view} data=${shown} query=${query} /></div>`;
 }
 
 function App() {
@@ -139,7 +141,7 @@ function App() {
     <main class="stack">
       <${Content} key=${subject} page=${page} query=${query} data=${state.subject === subject ? state.data : null} failure=${state.failure} />
     </main>
-    <${Notice} />`;
+    <${Notices} />`;
 }
 
 render(html`<${App} />`, document.getElementById("app"));

@@ -1,13 +1,14 @@
 // The cluster page, and the list of topics.
-import { html, link, notify, request } from "./core.js";
+import { html, link, write } from "./core.js";
 import { RateAndLag, Trend } from "./charts.js";
 import { compact, count, diskSize, integer, UNKNOWN, visible } from "./format.js";
 import { Nodes, Timeline } from "./nodes.js";
-import { Action, Banner, Card, Empty, Heading, Health, List, Loading, Name, Search, Toggle } from "./parts.js";
+import { Banner, Card, Empty, Heading, Health, List, Loading, Name, Search, Toggle } from "./parts.js";
+import { Action } from "./writes.js";
 
 const CreateTopic = () => html`
-  <${Action} label="Create topic" verb="Create" icon="plus"
-    run=${(fields) => request("create-topic", fields).then(() => notify(`Created ${fields.topic}`))}>
+  <${Action} label="Create topic" verb="Create" icon="plus" subject=${({ topic }) => `The topic ${topic}`} done="created"
+    run=${(fields) => write("create-topic", fields).then(() => `Created ${fields.topic}`)}>
     <label>Name<input name="topic" required /></label>
     <label>Partitions<input name="partitions" type="number" min="1" placeholder="The broker's default" /></label>
     <label>Replicas<input name="replicas" type="number" min="1" placeholder="The broker's default" /></label>

@@ -57,9 +57,9 @@ export function setQuery(changes) {
 }
 
 /** Sends a GET, or a POST if there is a body. A failure's `status` is 0 if the console did not respond. */
-export async function request(path, body) {
+export async function request(path, body, signal = AbortSignal.timeout(body ? 60000 : 5000)) {
   const token = offeredToken ?? stored("token");
-  const options = { headers: { Authorization: `Bearer ${token}` }, signal: AbortSignal.timeout(body ? 60000 : 5000) };
+  const options = { headers: { Authorization: `Bearer ${token}` }, signal };
   if (body) Object.assign(options, { method: "POST", body: JSON.stringify(body) });
   const response = await fetch(`api/${path}`, options).catch(() => null);
   if (response?.status === 401 && offeredToken === token) offeredToken = null;
@@ -70,6 +70,9 @@ export async function request(path, body) {
   stored("token", token); // only now, so that a link with a wrong token cannot lock the user out
   return response.json();
 }
+
+/** Waits for as long as the console does, because giving up would not stop the write. */
+export const write = (path, body) => request(path, body, null);
 
 /** Polls a page's data. `subject` says what `data` is about, which is the previous subject until a response arrives. */
 export function usePolling(path, subject) {
@@ -95,7 +98,17 @@ export function usePolling(path, subject) {
 }
 
 export const refresh = () => dispatchEvent(new Event("refresh"));
-export const notify = (text) => dispatchEvent(new CustomEvent("notice", { detail: { text } }));
+
+const NOTICE_MS = 5000;
+
+/** Shows a notice, and returns a function that removes it. One with a `tone` or `isPending` does not go by itself. */
+export function notify(text, options = {}) {
+  const post = (name) => dispatchEvent(new CustomEvent(name, { detail: notice }));
+  const notice = { text, ...options, dismiss: () => post("dismiss") };
+  post("notice");
+  if (!notice.tone && !notice.isPending) setTimeout(notice.dismiss, NOTICE_MS);
+  return notice.dismiss;
+}
 
 export async function copy(text) {
   try {

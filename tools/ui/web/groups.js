@@ -1,8 +1,9 @@
 // The groups page: who reads, how far behind they are, and why.
-import { html, link, notify, request } from "./core.js";
+import { html, link, write } from "./core.js";
 import { RateAndLag, Trend } from "./charts.js";
 import { count, integer, sentence, UNKNOWN, visible } from "./format.js";
-import { Action, Badge, Banner, Card, Empty, Heading, List, Loading, Name, Search } from "./parts.js";
+import { Badge, Banner, Card, Empty, Heading, List, Loading, Name, Search } from "./parts.js";
+import { Action } from "./writes.js";
 
 const State = ({ of }) =>
   html`<${Badge} tone=${of === "Stable" ? "good" : of === "Empty" ? "" : "warn"}>${visible(of) || "Unknown"}<//>`;
@@ -30,18 +31,19 @@ export function GroupList({ data, list, hasTrends, children }) {
 }
 
 function GroupActions({ group }) {
+  const subject = () => `The group ${nameOf(group)}`;
   const reset = ({ to }) =>
-    request("reset-group", { group: group.id, type: group.type, to }).then(() => notify("The offsets were reset"));
-  const remove = () => request("delete-group", { group: group.id }).then(() => location.assign(link("groups")));
+    write("reset-group", { group: group.id, type: group.type, to }).then(() => `Reset the offsets of ${nameOf(group)}`);
+  const remove = () => write("delete-group", { group: group.id }).then(() => `Deleted ${nameOf(group)}`);
   return html`
-    <${Action} label="Reset offsets" verb="Reset" isDangerous run=${reset}>
-      <p>This moves every ${offsetName(group)} of <b>${nameOf(group)}</b>. The group must have no members.</p>
+    <${Action} label="Reset offsets" verb="Reset" isDangerous subject=${subject} done="reset" run=${reset}>
+      <p>This moves <b>${nameOf(group)}</b> in all partitions of its topics, also in those without a ${offsetName(group)}. The group must have no members.</p>
       <label>Move to<select name="to">
-        <option value="earliest">The oldest record: read everything again</option>
+        <option value="earliest">The start: read everything again</option>
         <option value="latest">The end: skip all unread records</option>
       </select></label>
     <//>
-    <${Action} label="Delete group" verb="Delete" isDangerous run=${remove}>
+    <${Action} label="Delete group" verb="Delete" isDangerous subject=${subject} done="deleted" run=${remove} next=${link("groups")}>
       <p>This deletes <b>${nameOf(group)}</b> and its ${offsetName(group)}s. The group must have no members.</p>
     <//>`;
 }
@@ -57,9 +59,9 @@ const owners = ({ members, memberCount }) => html`
   ${memberCount > members.length && html`<small>and ${integer(memberCount - members.length)} more</small>`}`;
 
 const partitionColumns = (group) => [
-  ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}><${Name} of=${topic} /></a>`, "assigned"],
+  ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}><${Name} of=${topic} /></a>`],
   ["Partition", (row) => row.partition, "number"],
-  [isShare(group) ? "Shared by" : "Member", owners, "wide"],
+  [isShare(group) ? "Shared by" : "Member", owners, "wide minor"],
   ["Lag", (row) => integer(row.lag), "number"],
   [isShare(group) ? "Start offset" : "Committed", unread, "number"],
   ["High watermark", (row) => integer(row.highWatermark), "number minor"],

@@ -1,5 +1,5 @@
 // The nodes with their fault buttons, and the timeline.
-import { copy, html, notify, refresh, request, usePreference, useState } from "./core.js";
+import { copy, html, notify, refresh, usePreference, useState, write } from "./core.js";
 import { clock, count, integer, sentence, visible } from "./format.js";
 import { Badge, Card, Choice, Empty, Icon, IconButton } from "./parts.js";
 
@@ -33,23 +33,25 @@ function faultsOf(own, all) {
 
 /** The process's state is known at once. The cluster's view follows later, or never if it is unreachable. */
 function stateOf(node, own, data) {
+  if (data.isDisconnected) return ["", "Unknown"];
   const local = { stopped: ["bad", "Stopped"], paused: ["warn", "Paused"], starting: ["warn", "Starting"] }[own?.state];
   const seen = { up: ["good", "Up"], unreachable: ["bad", "Unreachable"], down: ["bad", "Down"] }[node.state];
   if (local) return local;
   if (own && isIsolated(own, data.ownNodes)) return ["warn", "Cut off"];
-  return (!data.error && seen) || ["", own ? "Running" : "Unknown"];
+  return (!data.isStale && seen) || ["", own ? "Running" : "Unknown"];
 }
 
-function FaultButton({ fault: [label, icon, commands, isEnabled], id, spell, onShow }) {
+function FaultButton({ fault: [label, icon, commands, isEnabled], id, isDisconnected, spell, onShow }) {
   const show = () => onShow(commands);
-  const run = () => {
+  const run = (event) => {
+    if (event.detail > 1) return; // after the first click of a double click, this button does the opposite
     show();
-    request("fault", { commands: LANGUAGES.Scenario(commands) }).then(refresh, (error) =>
-      notify(sentence(error.message)),
+    write("fault", { commands: LANGUAGES.Scenario(commands) }).then(refresh, (error) =>
+      notify(sentence(error.message), { tone: "bad", title: `${label} node ${id}:` }),
     );
   };
   return html`
-    <button aria-label="${label} node ${id}" title=${spell(commands)} disabled=${!isEnabled} onClick=${run} onFocus=${show}>
+    <button aria-label="${label} node ${id}" title=${spell(commands)} disabled=${!isEnabled || isDisconnected} onClick=${run} onFocus=${show}>
       <${Icon} name=${icon} />${label}
     </button>`;
 }
@@ -64,14 +66,14 @@ function Node({ id, data, ...rest }) {
   const facts = [node.address, node.rack && `rack ${node.rack}`, role].filter(Boolean);
   return html`
     <div class="node" role="group" aria-label="Node ${id}">
-      <h3>Node ${id}${data.controller === id && !data.error && html`<span class="tag">Controller</span>`}<${Badge} tone=${tone}>${state}<//></h3>
+      <h3>Node ${id}${data.controller === id && !data.isStale && html`<span class="tag">Controller</span>`}<${Badge} tone=${tone}>${state}<//></h3>
       <p>${visible(facts.join(" · "))}</p>
       ${node.error && !own && html`<p>${sentence(node.error)}</p>`}
       ${
         own &&
         html`
         <div class="tools">
-          ${faultsOf(own, data.ownNodes).map((fault) => html`<${FaultButton} fault=${fault} id=${id} ...${rest} />`)}
+          ${faultsOf(own, data.ownNodes).map((fault) => html`<${FaultButton} fault=${fault} id=${id} isDisconnected=${data.isDisconnected} ...${rest} />`)}
         </div>`
       }
     </div>`;

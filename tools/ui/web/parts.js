@@ -1,6 +1,6 @@
 // The building blocks of all pages.
-import { html, refresh, setQuery, useEffect, useLayoutEffect, useRef, useState } from "./core.js";
-import { integer, sentence, visible } from "./format.js";
+import { html, setQuery, useEffect, useLayoutEffect, useRef } from "./core.js";
+import { integer, visible } from "./format.js";
 
 const ICONS = {
   cluster: "M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.01M5 11.25h.01",
@@ -43,27 +43,14 @@ export const IconButton = ({ name, label, ...rest }) =>
 export const Badge = ({ tone = "", children }) => html`<span class="badge ${tone}">${children}</span>`;
 export const Health = ({ of }) => html`<${Badge} tone=${HEALTH[of][0]}>${HEALTH[of][1]}<//>`;
 
-const LONGEST_END = 400;
+/** More than a topic's name can have. Only a hostile client chooses a longer id. */
+const LONGEST_NAME = 300;
 
-/** CSS can cut only the end of a text. So the end is repeated after the ellipsis, and the text itself stays whole. */
-function keepEnd(box) {
-  delete box.dataset.end;
-  const { scrollWidth, clientWidth, textContent } = box.firstChild;
-  if (scrollWidth <= clientWidth) return;
-  const letters = Array.from(new Intl.Segmenter().segment(textContent.slice(-LONGEST_END)), (letter) => letter.segment);
-  const fitting = ((textContent.length > LONGEST_END ? textContent : letters).length * clientWidth) / scrollWidth;
-  box.dataset.end = letters.slice(-Math.max(1, Math.floor(fitting / 2) - 1)).join("");
-}
-
-/** A name in a table. If it is too long, it loses its middle. */
+/** A name in a table. It wraps, preferably after a dot, because any part that is left out may be the one that differs. */
 export function Name({ of }) {
-  const box = useRef();
-  useLayoutEffect(() => {
-    const observer = new ResizeObserver(([{ target }]) => keepEnd(target));
-    observer.observe(box.current);
-    return () => observer.disconnect();
-  }, [of]);
-  return html`<span class="fitted" ref=${box} title=${visible(of)}><span>${visible(of)}</span></span>`;
+  const text = visible(of);
+  const shown = text.length > LONGEST_NAME ? `${text.slice(0, LONGEST_NAME).toWellFormed()}…` : text;
+  return html`<span class="wrapped" title=${text}>${shown.split(/(?<=[._])/).map((part) => html`${part}<wbr />`)}</span>`;
 }
 
 export const Heading = ({ parent, title, badge, facts = [], children }) => html`
@@ -81,9 +68,10 @@ export const Card = ({ title, tools, kind = "", children }) => html`
     ${children}
   </section>`;
 
-export const Banner = ({ tone = "warn", title, children }) => html`
+export const Banner = ({ tone = "warn", title, onDismiss, children }) => html`
   <div class="banner ${tone}" role="status">
     <${Icon} name="warning" /><p>${title && html`<strong>${title} </strong>`}${children}</p>
+    ${onDismiss && html`<${IconButton} name="close" label="Dismiss" onClick=${onDismiss} />`}
   </div>`;
 
 export const Empty = ({ icon, title, children }) =>
@@ -164,35 +152,3 @@ export function Dialog({ title, onClose, children }) {
 }
 
 export const closeDialog = (event) => event.target.closest("dialog").close();
-
-/** A button that opens a form. `run` gets the form's fields. If it fails, the form stays open and says why. */
-export function Action({ label, verb, icon, isDangerous, run, children }) {
-  const [state, setState] = useState(null);
-  const submit = async (event) => {
-    event.preventDefault();
-    setState({ isBusy: true });
-    try {
-      await run(Object.fromEntries(new FormData(event.target)));
-      closeDialog(event);
-      refresh();
-    } catch (error) {
-      setState({ error: error.message });
-    }
-  };
-  return html`
-    <button onClick=${() => setState({})}>${icon && html`<${Icon} name=${icon} />`}${label}</button>
-    ${
-      state &&
-      html`
-      <${Dialog} title=${label} onClose=${() => setState(null)}>
-        <form onSubmit=${submit} autocomplete="off" spellcheck=${false}>
-          ${children}
-          ${state.error && html`<${Banner} tone="bad">${sentence(state.error)}<//>`}
-          <div class="tools">
-            <button type="button" onClick=${closeDialog}>${state.isBusy ? "Close" : "Cancel"}</button>
-            <button class=${isDangerous ? "danger" : "primary"} disabled=${state.isBusy}>${verb}</button>
-          </div>
-        </form>
-      <//>`
-    }`;
-}

@@ -21,7 +21,7 @@ export class Reader {
   isLoading = true;
   isComplete = false;
   isFollowing = false;
-  hasSkipped = false;
+  skippedAt = null; // when following last jumped to the end
   isHeld = () => false; // true while new rows would disturb the user
   #isClosed = false;
   #wantsMore = true;
@@ -96,8 +96,7 @@ export class Reader {
       isBackward: false,
       limit: String(MAX_RECORDS),
     });
-    this.hasSkipped = !page.isComplete && page.records.length === MAX_RECORDS;
-    if (this.hasSkipped) return this.#jumpToEnd();
+    if (!page.isComplete && page.records.length === MAX_RECORDS) return this.#jumpToEnd();
     this.#newest = page.next;
     this.#next = merged(page.first, this.#next);
     if (page.records.length === 0) return;
@@ -109,6 +108,7 @@ export class Reader {
 
   async #jumpToEnd() {
     const page = await this.#request({});
+    this.skippedAt = Date.now();
     [this.records, this.#newest, this.#next, this.isComplete] = [page.records, page.first, page.next, page.isComplete];
   }
 }

@@ -1,10 +1,11 @@
 // The records page: browse, search and follow a topic.
-import { html, link, notify, request, setQuery, useEffect, useMemo, usePreference, useState } from "./core.js";
+import { html, link, notify, POLL_MS, request, setQuery, useEffect, useMemo, usePreference, useState, write } from "./core.js";
 import { TopicChooser } from "./cluster.js";
-import { count, integer, sentence, timestamp, visible } from "./format.js";
-import { Action, Banner, Choice, Empty, Heading, Icon, Input, Loading, Search, Table, Toggle } from "./parts.js";
+import { clock, count, integer, sentence, timestamp, visible } from "./format.js";
+import { Banner, Choice, Empty, Heading, Icon, Input, Loading, Search, Table, Toggle } from "./parts.js";
 import { Reader } from "./reader.js";
 import { FORMATS, Inline, RecordPanel, SchemaTag, SchemaView } from "./record.js";
+import { Action } from "./writes.js";
 
 const MODES = { "": "Contains", pattern: "Pattern (RE2)", key: "Key equals" };
 const STARTS = { "": "Newest first", oldest: "Oldest first", time: "From a time", offset: "From an offset" };
@@ -60,16 +61,19 @@ const Encoding = ({ role, schema }) =>
 /** Until the schemas are known, the form cannot be sent without the user's consent to plain text. */
 function KeyAndValue({ topic, hasRegistry }) {
   const [schemas, setSchemas] = useState(hasRegistry ? null : {});
-  useEffect(
-    () => void (schemas || request("latest-schemas", { topic }).then(setSchemas, (error) => setSchemas({ error }))),
-    [],
-  );
+  // A registry may be unavailable while its cluster fails over, so each failure leads to another attempt.
+  useEffect(() => {
+    if (schemas && !schemas.error) return;
+    const lookUp = () => request("latest-schemas", { topic }).then(setSchemas, (error) => setSchemas({ error }));
+    const timer = setTimeout(lookUp, schemas ? POLL_MS : 0);
+    return () => clearTimeout(timer);
+  }, [schemas]);
   return html`
     <label>Key<input name="key" placeholder="null" /></label>
     <${Encoding} role="key" schema=${schemas?.key} />
     <label>Value<textarea name="value" rows="5" /></label>
     <${Encoding} role="value" schema=${schemas?.value} />
-    ${schemas?.error && html`<${Banner} title="Cannot look up the topic's schemas.">${sentence(schemas.error.message)}<//>`}
+    ${schemas?.error && html`<${Banner} title="Cannot look up the topic's schemas.">${sentence(schemas.error.message)} This form keeps trying.<//>`}
     ${(!schemas || schemas.error) && html`<label class="check"><input type="checkbox" required />Send without a schema${!schemas && " (still looking for one)"}</label>`}`;
 }
 
@@ -81,7 +85,7 @@ function SendRecord({ topic, hasRegistry, onSent }) {
       .map((line) => line.match(/^([^=]*)=(.*)$/s)?.slice(1));
     if (pairs.includes(undefined)) throw new Error("Write each header as name=value.");
     if (isNull && value) throw new Error("A tombstone cannot have a value.");
-    const sent = await request("send", {
+    const sent = await write("send", {
       topic,
       partition,
       key: key || null,
@@ -89,11 +93,12 @@ function SendRecord({ topic, hasRegistry, onSent }) {
       headers: pairs,
       ...encoding,
     });
-    notify(`Stored in partition ${sent.partition} at offset ${sent.offset}`);
+    for (const warning of sent.warnings) notify(sentence(warning), { tone: "warn" });
     onSent();
+    return `Stored in partition ${sent.partition} of ${topic}${sent.offset == null ? "" : ` at offset ${sent.offset}`}`;
   };
   return html`
-    <${Action} label="Send a record" verb="Send" icon="plus" run=${run}>
+    <${Action} label="Send a record" verb="Send" icon="plus" subject=${() => `The record for ${topic}`} done="stored" run=${run}>
       <${KeyAndValue} topic=${topic} hasRegistry=${hasRegistry} />
       <label class="check"><input name="isNull" type="checkbox" />Send a tombstone (null)</label>
       <label>Headers<textarea name="headers" rows="2" placeholder="name=value, one per line" /></label>
@@ -116,7 +121,6 @@ function Progress({ reader, query }) {
     count(reader.records.length, "record"),
     query.text && `${integer(reader.scanned)} searched`,
     reader.isComplete && `reached the ${query.start ? "end" : "start"} of the log`,
-    reader.isFollowing && reader.hasSkipped && "too many to follow, so some are skipped",
   ];
   return html`<span class="progress">${facts.filter(Boolean).join(" · ")}</span>`;
 }
@@ -152,6 +156,7 @@ function Results({ reader, query }) {
     ${outage && html`<${Banner} tone="bad" title="Cannot use the schema registry, so some records are not decoded.">${sentence(outage.problem)} Press Reload to try again.<//>`}
     ${reader.error && html`<${Banner} tone="bad">${sentence(reader.error)}<//>`}
     ${reader.isFollowing && reader.isHeld() && html`<button class="primary resume" onClick=${resume}>Paused while you read. Go to the newest</button>`}
+    ${reader.skippedAt && html`<${Banner} title="Follow has skipped records, last at ${clock(reader.skippedAt)}.">They arrived too fast. "Load more" reads back from the newest without a gap.<//>`}
     ${reader.notes.map((note) => html`<${Banner}>${sentence(note)}<//>`)}
     <div class=${selected ? "columns detail" : ""}>
       <section class="card records" aria-label="Records" aria-busy=${reader.isLoading}>

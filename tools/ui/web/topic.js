@@ -1,12 +1,13 @@
 // The topic page: where each replica stands.
-import { html, link, notify, request, useEffect, useRef, useState } from "./core.js";
+import { html, link, request, useEffect, useRef, useState, write } from "./core.js";
 import { Chart, RateAndLag, roundUp } from "./charts.js";
 import { TopicChooser } from "./cluster.js";
 import { count, diskSize, integer, sentence, settingText, UNKNOWN, visible } from "./format.js";
 import { GroupList } from "./groups.js";
 import { Nodes, Timeline } from "./nodes.js";
-import { Action, Card, Empty, Heading, Health, Icon, Name, Pager, Table, Toggle } from "./parts.js";
+import { Card, Empty, Heading, Health, Icon, Name, Pager, Table, Toggle } from "./parts.js";
 import { SchemaView } from "./record.js";
+import { Action } from "./writes.js";
 
 const SHORTEST_AXIS = 1000;
 const big = (text) => (text == null ? null : BigInt(text));
@@ -136,12 +137,12 @@ function Settings({ settings, query }) {
 function DeleteTopic({ topic }) {
   const run = async ({ name }) => {
     if (name !== topic.name) throw new Error("The name does not match.");
-    await request("delete-topic", { topic: name, id: topic.id });
-    notify(`Deleted ${name}`);
-    location.assign(link("topic"));
+    await write("delete-topic", { topic: name, id: topic.id });
+    return `Deleted ${name}`;
   };
   return html`
-    <${Action} key=${topic.id} label="Delete topic" verb="Delete" isDangerous run=${run}>
+    <${Action} key=${topic.id} label="Delete topic" verb="Delete" isDangerous run=${run}
+      subject=${() => `The topic ${topic.name}`} done="deleted" next=${link("topic")}>
       <p>This deletes <b>${visible(topic.name)}</b> and all of its records. You cannot undo it.</p>
       <label>Type the name to confirm<input name="name" required /></label>
     <//>`;

@@ -68,6 +68,12 @@ class Console:
         run(BIN / "klamm", "send", "-b", self.bootstrap, topic, *options, data=lines)
 
 
+def commit_start(bootstrap: str, group: str, topic: str) -> None:
+    """Commits the first offsets of TOPIC or TOPIC:PARTITION for a group."""
+    reset = ["--reset-offsets", "--to-earliest", "--execute"]
+    run(BIN / "klamm", "consumer-groups", "-b", bootstrap, "--group", group, "--topic", topic, *reset)
+
+
 def playwright():
     """Returns Playwright's module."""
     sys.path.append(str(peers.playwright()))
