@@ -31,7 +31,8 @@ constexpr Option kRedriveOptions[] = {
      "Send the records to this topic instead, such as one group's retry topic. Without --origin, send those of any "
      "origin."},
     {"from-beginning", Takes::Nothing, "",
-     "Start at the first record. Without stored progress, records older than 7 days need this, --since or --offset, "
+     "Start at the first unsent record. Without stored progress, records older than 7 days need this, --since or "
+     "--offset, "
      "because they may have been sent before."},
     {"since", Takes::Value, "TIME", "Only records of this age (10m, 7d) or time (2026-03-01T12:00:00Z), or newer."},
     {"until", Takes::Value, "TIME", "Only records before this time. Takes the same forms as --since."},
@@ -264,6 +265,14 @@ class Redriver {
     for (const TopicPartition& partition : finished) unread_.erase(partition.partition);
   }
 
+  /// Offsets after a partition's last record would otherwise count as unsent, and their deletion as a loss.
+  void finishLastMarkers() {
+    for (const auto& [partition, unread] : unread_) {
+      if (unread.begin < unread.end && consumer_.position({settings_.topic, partition}) >= unread.end)
+        progress_.at(partition).finish(unread.begin, unread.end);
+    }
+  }
+
   void takeRecords(Progress& progress) {
     const auto records = consumer_.poll(std::chrono::seconds(1));
     std::vector<Selected> selected;
@@ -275,6 +284,7 @@ class Redriver {
       if (selects(record, span)) selected.push_back({record, span});
     }
     if (!settings_.isDryRun && !selected.empty()) checkProgressCanBeSaved(selected);
+    if (count_ + std::ssize(selected) < settings_.maxRecords) finishLastMarkers();
     for (const auto& [record, span] : selected) {
       if (settings_.isDryRun) {
         output_.write(describeDeadLetter(record));
@@ -428,7 +438,7 @@ class Redriver {
   }
 
   [[nodiscard]] static std::string skipHint(std::int32_t partition, std::int64_t offset) {
-    return fmt::format("\nTo give up on it, add --skip {}:{}", partition, offset);
+    return fmt::format(". To give up on it, add --skip {}:{}", partition, offset);
   }
 
   const RedriveSettings& settings_;

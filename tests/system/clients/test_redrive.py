@@ -274,6 +274,7 @@ class RedriveTest(harness.SystemTest):
         self.defaults = ["--from-beginning"]
         self.redrive("--to", self.topic, settings=["isolation.level=read_uncommitted"])
         self.assertEqual(self.values(), ["committed"])
+        self.assertEqual(self.committed(), 4, "no later run may take the markers for unsent records")
 
     def test_records_that_fail_again_wait_for_the_next_run(self):
         group = self.start_processor()
