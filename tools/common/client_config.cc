@@ -78,16 +78,20 @@ std::string variable(const char* name) {
 }
 
 /// Reads the file that KLAMM_CONFIG names, if any.
-PropertyMap defaultProperties() {
+PropertyMap defaultProperties(const Arguments& arguments) {
   const std::string path = variable("KLAMM_CONFIG");
   if (path.empty()) return {};
   PropertyMap properties = loadProperties(path, Properties::EndBlanks::Drop, "KLAMM_CONFIG: ");
-  // With a service's file, a command that names neither would move its offsets or fence its producer.
-  for (const char* key : {"group.id", "group.instance.id", "transactional.id"}) properties.erase(key);
-  // A script that sets only KLAMM_BOOTSTRAP must not reach the cluster of a file that it knows nothing of.
-  if (!variable("KLAMM_BOOTSTRAP").empty()) {
-    for (const char* key : {"bootstrap.servers", "bootstrap.controllers", "metadata.broker.list"})
-      properties.erase(key);
+  // With a service's file, a command that names none of these would move its offsets, fence its producer or start where
+  // it does.
+  for (const char* key : {"group.id", "group.instance.id", "transactional.id", "auto.offset.reset"})
+    properties.erase(key);
+  // Either choice could delete a topic in the wrong cluster.
+  const std::string servers = variable("KLAMM_BOOTSTRAP");
+  if (servers.empty() || arguments.has("bootstrap-server") || arguments.has("bootstrap-controller")) return properties;
+  for (const char* key : {"bootstrap.servers", "bootstrap.controllers", "metadata.broker.list"}) {
+    if (const auto found = properties.find(key); found != properties.end() && found->second != servers)
+      throw UsageError("KLAMM_BOOTSTRAP and the file in KLAMM_CONFIG name different brokers: unset one, or use -b");
   }
   return properties;
 }
@@ -100,7 +104,7 @@ PropertyMap propertiesInFile(const Arguments& arguments, const ConfigOptions& op
   for (const std::string_view option : {options.file, options.deprecatedFile}) {
     if (!option.empty() && arguments.has(option)) return loadProperties(arguments.required(option), blanks);
   }
-  return options.file == "command-config" ? defaultProperties() : PropertyMap();
+  return options.file == "command-config" ? defaultProperties(arguments) : PropertyMap();
 }
 
 }  // namespace

@@ -495,7 +495,8 @@ class Cluster(Kit):
             "KLAMM_RUN_DIR": "run",
             "SCHEMA_REGISTRY_URL": "registry",
         }
-        return {name: ready[key] for name, key in keys.items() if key in ready}
+        # The developer's own client settings are for another cluster.
+        return {name: ready[key] for name, key in keys.items() if key in ready} | {"KLAMM_CONFIG": ""}
 
     def logs(self) -> str:
         """Returns the log lines of all nodes, and the fault commands between them. Also works after close()."""

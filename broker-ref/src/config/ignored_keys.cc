@@ -139,7 +139,7 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
       if (config.text("authorizer.class.name").empty()) ignored.push_back(key);
     } else if (row == nullptr && !isFreeForm(key)) {
       const std::string_view nearest = nearestName(brokerRows(), key);
-      const bool isShown = looksLikeKey(key) && (!nearest.empty() || key.find_first_of("._") != std::string::npos);
+      const bool isShown = looksLikeKey(key) && (!nearest.empty() || value.find_first_not_of('=') != std::string::npos);
       warnings.push_back(fmt::format("unknown configuration key {} is ignored{}", isShown ? key : "[hidden]",
                                      nearest.empty() ? std::string() : fmt::format("; did you mean {}?", nearest)));
     } else if (row == nullptr || isIgnored(*row, scoped, value, protocols)) {

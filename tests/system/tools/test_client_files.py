@@ -65,7 +65,7 @@ class Settings(FilesTest):
             ("-X", f"sasl.password:{SECRET}"),
             ("-X", "sasl.password", SECRET),
             ("-X", "sasl.password", "-X", f"={SECRET}"),
-            ("-F", self.save(f"sasl.password=\n{SECRET[:30]}\n")),
+            ("-F", self.save(f"sasl.password=\n{SECRET[:30]}_a.b\n")),
             (*tls, "-X", f"ssl.key.location={SECRET}"),
         ):
             done = command("doctor", "-b", self.broker.bootstrap, *words, check=False)
@@ -88,16 +88,17 @@ class Settings(FilesTest):
         self.assertIn("KLAMM_CONFIG: cannot read", self.refusal("status", environment=missing))
 
     def test_the_variable_leads_no_command_to_another_cluster_or_group(self):
-        service = {"KLAMM_CONFIG": str(self.save(f"bootstrap.servers={self.broker.bootstrap}\ngroup.id=service\n"))}
+        keys = "group.id=service\nauto.offset.reset=latest\n"
+        service = {"KLAMM_CONFIG": str(self.save(f"bootstrap.servers={self.broker.bootstrap}\n{keys}"))}
         command("send", "shared", "tea", environment=service)
         command("console-consumer", "--topic", "shared", "--from-beginning", "--max-messages", 1, environment=service)
         self.assertNotIn(b"service", command("consumer-groups", "--list", environment=service).stdout)
 
         listing = BIN / "klamm", "topics", "--list"
         self.assertNotIn(b"shared", command("cluster", "run", "--", *listing, environment=service).stdout)
-        with KlammBroker() as other:
-            script = service | {"KLAMM_BOOTSTRAP": other.start().bootstrap}
-            self.assertNotIn(b"shared", command(*listing[1:], environment=script).stdout)
+        script = service | {"KLAMM_BOOTSTRAP": "localhost:1"}
+        self.assertIn("name different brokers", self.refusal(*listing[1:], environment=script))
+        self.assertIn(b"shared", command(*listing[1:], "-b", self.broker.bootstrap, environment=script).stdout)
 
 
 class Certificates(FilesTest):

@@ -105,7 +105,7 @@ TEST(FileCheck, NamesKeysWithoutEffectInOneLineAndEachTypoInItsOwn) {
                       {"rsm.config.bucket", "b"},
                       {"num.partitoins", "3"},
                       {"zzz.zzz", "1"},
-                      {"hunter2", ""}}),
+                      {"hunter_2", ""}}),
             (Lines{"unknown configuration key [hidden] is ignored",
                    "configuration key listener.name.outsied.ssl.client.auth is ignored: no listener has the name "
                    "outsied (see listeners)",

@@ -16,7 +16,7 @@ namespace {
 constexpr Option kClusterOptions[] = {
     kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "The controllers to connect to, instead of brokers.", 'C'},
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings.", 'c'},
+    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings. Also -F.", 'c'},
     {"config", Takes::Value, "", ""},
     {"id", Takes::Value, "ID", "unregister, unregister-controller: the node id.", 'i'},
     {"include-fenced-brokers", Takes::Nothing, "",

@@ -48,7 +48,11 @@ int runDeleteRecords(const Arguments& arguments) {
                         printable(error.what())));
     }
   }
-  if (failures > 0) throw ToolError(fmt::format("The records of {} partition(s) could not be deleted", failures));
+  if (failures > 0)
+    throw ToolError(
+        fmt::format("The deletion failed in {} partition(s). After a timeout or an error of a replica, the "
+                    "records may be gone all the same",
+                    failures));
   return 0;
 }
 
