@@ -1,20 +1,24 @@
 """Describes errors without the record's data, because they end up in logs and in the headers of dead letters."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from typing import Any
 
 _FIELD_NAME = re.compile(r"(?!(.*[0-9]){4})[A-Za-z_$-][A-Za-z0-9_$-]{0,63}")
 _QUOTING_TYPES = {"union_tag_invalid": "the tag is unknown", "uuid_parsing": "the value is not a valid UUID"}
 
 
-def path_text(steps: Iterable[object]) -> str:
-    """Returns a path such as $.lines[2].price. A key that looks unlike a field's name may be data, and becomes [*]."""
+def path_text(steps: Iterable[object], names: Container[object] | None = None) -> str:
+    """Returns a path such as $.lines[2].price. A key that is not among the fields' `names` is data, and becomes [*].
+
+    Without `names`, it goes by whether the key looks like a field's name.
+    """
 
     def text(step: object) -> str:
         if isinstance(step, int):
             return f"[{step}]" if 0 <= step < 10_000 else "[*]"  # it may also be a dict's key
-        return f".{step}" if isinstance(step, str) and _FIELD_NAME.fullmatch(step) else "[*]"
+        is_field = isinstance(step, str) and (_FIELD_NAME.fullmatch(step) if names is None else step in names)
+        return f".{step}" if is_field else "[*]"
 
     return "$" + "".join(map(text, steps))
 
@@ -24,15 +28,19 @@ def quotes_data(error: BaseException) -> bool:
     return type(error).__module__.startswith("pydantic_core") and hasattr(error, "errors")
 
 
-def _describe_problem(problem: dict[str, Any]) -> str:
-    return f"{path_text(problem['loc'])}: {_QUOTING_TYPES.get(problem['type'], problem['msg'])}"
+def _describe_problem(problem: dict[str, Any], names: Container[object] | None) -> str:
+    path = path_text(problem["loc"], names)
+    if problem["type"] == "extra_forbidden":  # the class does not know this field
+        path = path_text(problem["loc"][:-1], names) + path_text(problem["loc"][-1:]).removeprefix("$")
+    return f"{path}: {_QUOTING_TYPES.get(problem['type'], problem['msg'])}"
 
 
 def text_of_error(error: Any) -> str:
     """Like str(), but leaves out the input that pydantic quotes."""
     if not quotes_data(error):
         return str(error)
-    return f"invalid {error.title}: " + "; ".join(map(_describe_problem, error.errors()[:10]))
+    names = getattr(error, "_klamm_names", None)  # from Model.validator()
+    return f"invalid {error.title}: " + "; ".join(_describe_problem(problem, names) for problem in error.errors()[:10])
 
 
 def describe(error: Exception) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, Generic, NoReturn, TypeAlias, TypeVar
 
 from . import _arguments, errors
-from ._error_text import text_of_error
+from ._error_text import safe_cause, text_of_error
 from ._native import ObservedHeaders, ConsumerRecord
 from ._types import Data, TopicPartition
 
@@ -160,4 +160,4 @@ def _raise_for(record: ConsumerRecord, is_key: bool, cause: BaseException) -> No
         )
     error.topic_partition, error.offset = TopicPartition(record.topic, record.partition), record.offset
     error.record, error.is_key = record, is_key
-    raise error from cause
+    raise error from safe_cause(cause)

@@ -218,6 +218,8 @@ class SerializationError(KafkaError):
 class RecordDeserializationError(SerializationError):
     """A consumer cannot deserialize a record. The deserializer's exception is the `__cause__`.
 
+    pydantic's ValidationError quotes the record, so it is only the `__context__`, which tracebacks do not print.
+
     Every poll raises this until you skip the record with consumer.seek(error.topic_partition, error.offset + 1).
     A ShareConsumer releases the record instead, and continues. Java throws RecordDeserializationException.
     """

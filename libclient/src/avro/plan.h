@@ -60,7 +60,9 @@ struct ResolutionStep {
   /// Returns why the step fails.
   [[nodiscard]] std::string cause() const;
   /// Returns true if the step fails because of a type's name or meaning. The data is then good, but of another type.
-  [[nodiscard]] bool isMismatch() const { return changesMeaning || (writer != nullptr && writer->names); }
+  [[nodiscard]] bool isMismatch() const {
+    return changesMeaning || (writer != nullptr && (writer->names || !writer->logicalType.empty()));
+  }
 };
 
 /// Threading: immutable, so thread-safe.

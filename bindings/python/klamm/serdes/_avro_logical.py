@@ -9,7 +9,7 @@ from typing import Any
 
 from ._avro_schema import RANGES, Node
 from ._base import needs_extra
-from ._models import DATETIME, Convert, Mismatch, expected, real_class
+from ._models import DATE, DATETIME, Convert, Mismatch, expected, real_class
 
 with needs_extra("avro"):
     import fastavro
@@ -32,6 +32,7 @@ _CLASSES: dict[str, type] = {
 }
 _NANOSECOND_TYPES = ("long-timestamp-nanos", "long-local-timestamp-nanos")  # too precise for datetime
 _NANOSECONDS = {"millis": 1_000_000, "micros": 1000, "nanos": 1}
+_DAY = 24 * 3600
 _NEVER = (-(1 << 63), (1 << 63) - 1)  # applications use these for "never", in any unit
 _EXACT = decimal.Context(decimal.MAX_PREC, Emin=decimal.MIN_EMIN, Emax=decimal.MAX_EMAX)
 _DURATION = struct.Struct("<III")  # months, days, milliseconds
@@ -101,10 +102,13 @@ def from_logical(value: Any, node: Node) -> Any:
 def check_unit(number: Any, value: Any, node: Node) -> None:
     """Refuses the number that a custom serializer has made of a date or a time, unless it has the node's unit."""
     name = node["logicalType"]
-    if isinstance(value, DATETIME) and "timestamp" in name:
+    if isinstance(value, DATE) and "timestamp" in name:
+        at = value if isinstance(value, DATETIME) else DATETIME.combine(value, datetime.time())
         seconds = number * _NANOSECONDS[name.rpartition("-")[2]] / 1e9
-        is_local = value.tzinfo is None or name.startswith("local")  # the serializer chooses the time zone
-        is_same = abs(seconds - value.timestamp()) <= (24 * 3600 if is_local else 1)
+        is_local = at.tzinfo is None or name.startswith("local")  # the serializer chooses the time zone
+        is_same = abs(seconds - at.replace(tzinfo=at.tzinfo or datetime.UTC).timestamp()) <= (_DAY if is_local else 1)
+    elif isinstance(value, DATETIME) and name == "date":
+        is_same = abs(number - from_logical(value.date(), node)) <= 1  # here too
     else:
         is_same = not isinstance(value, logical_class(node) or ()) or number == from_logical(value, node)
     if not is_same:
@@ -146,6 +150,13 @@ def to_logical(node: Node, fallback: Convert | None = None) -> Convert:
     return read_decimal if name == "decimal" else convert
 
 
+def changes_meaning(written: Node, wanted: Node) -> bool:
+    """Says whether both are logical types that differ in more than their unit or scale."""
+    if not is_logical(written) or not is_logical(wanted):
+        return False
+    return bool(written["logicalType"].rsplit("-", 1)[0] != wanted["logicalType"].rsplit("-", 1)[0])
+
+
 def rescaling(written: Node, wanted: Node) -> Convert | None:
     """Returns a function that gives an underlying value the wanted unit or scale, or None if it has that already."""
     if not is_logical(written) or not is_logical(wanted):
@@ -154,12 +165,9 @@ def rescaling(written: Node, wanted: Node) -> Convert | None:
     if old == new == "decimal" and written.get("scale", 0) != wanted.get("scale", 0):
         read = to_logical(written)
         return lambda value: _write_decimal(read(value), wanted)
-    old_clock, _, old_unit = old.rpartition("-")
-    new_clock, _, new_unit = new.rpartition("-")
+    old_unit, new_unit = old.rpartition("-")[2], new.rpartition("-")[2]
 
     def convert(value: int) -> int:
-        if not old_clock or old_clock != new_clock:
-            raise Mismatch(f"cannot convert {old} to {new}")
         if value in _NEVER:
             return value
         converted = value * _NANOSECONDS[old_unit] // _NANOSECONDS[new_unit]

@@ -12,7 +12,7 @@ from types import NoneType
 from typing import Any, NoReturn, TypeAlias
 
 from ..errors import SchemaMismatchError
-from ._avro_logical import logical_class, rescaling, to_logical
+from ._avro_logical import changes_meaning, logical_class, rescaling, to_logical
 from ._avro_schema import NAMED, PACKED, RANGES, REALS, RECORDS, AvroSchema, Node, label_of, short_name
 from ._avro_writer import Labeled
 from ._base import read_long
@@ -264,6 +264,8 @@ class Decoder:
         """Explains each part of the reader's schema that the classes cannot hold. Data that reaches one raises."""
         self._writer, self._reader, self._for_encoder = writer, reader, for_encoder
         self._has_classes = declared.hint is not Any
+        self._field = "the value"
+        """The name of the field that is being compiled."""
         self._named: dict[tuple[object, ...], Step] = {}
         self._defaults = self if reader is writer else Decoder(reader, reader)
         self._step = self._compile(writer.root, reader.root, declared)
@@ -301,6 +303,8 @@ class Decoder:
                 reason = f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}"
                 if branch["type"] in NAMED:  # the record is good, but of another type
                     return _failing(f"{reason}: change your schema, or add an alias", SchemaMismatchError)
+                if "logicalType" in branch:
+                    return _failing(f"{self._field}: {reason}: change your schema", SchemaMismatchError)
                 return self._unreadable(reason)
             step = self._value(branch, target, classes.get(label_of(target), []), declared)
             if self._for_encoder and is_union:
@@ -344,6 +348,9 @@ class Decoder:
             return _scalar(_DROPPED_TEXT if kind == "string" else written)
         if kind != wanted["type"] and decimal.Decimal in map(logical_class, (written, wanted)):
             return _failing("cannot convert between a string and a decimal", SchemaMismatchError)
+        if changes_meaning(written, wanted):
+            reason = f"{self._field}: cannot convert {written['logicalType']} to {wanted['logicalType']}"
+            return _failing(reason, SchemaMismatchError)
         step = _read_rest if kind == "bytes" and written is self._writer.root else _scalar(written)
         if self._for_encoder:
             return _conversion_for_encoder(step, written, wanted)
@@ -423,10 +430,13 @@ class Decoder:
             return self._mismatch(reason)
 
         targets, fields = _sources(written, wanted) if wanted else {}, []
+        outer = self._field
         for field in written["fields"]:
+            self._field = field["name"]
             target = targets.get(field["name"])
             key, declared = places[target["name"]] if target else (None, UNDECLARED)
             fields.append((key, self._compile(field["type"], target and target["type"], declared)))
+        self._field = outer
         found, drops = {target["name"] for target in targets.values()}, len(targets) < len(fields)
         for field in [field for field in wanted["fields"] if field["name"] not in found] if wanted else ():
             if "default" not in field:

@@ -22,20 +22,21 @@ def _fields(kind: Any, declared: Declared) -> tuple[dict[str, Field], list[str]]
     fields = {field.written_key: field for field in model.fields if field.written_key}
     bases = [base for base in declared.models if issubclass(kind, base.kind)]
     inherited = {field.name for base in bases for field in base.fields}
-    if not bases or model.context.has_serializer:
+    if not bases or declared.dumps_subclasses or model.context.has_json_serializer:
         return fields, []
     return fields, [key for key, field in fields.items() if field.name not in inherited]
 
 
 def check_dump(value: Any, dumped: Any, declared: Declared) -> None:
     """Raises Mismatch if `dumped` lacks a field of a subclass inside `value`."""
-    if declared.context.has_serializer or type(dumped) not in _CONTAINERS:
+    if declared.context.has_json_serializer or type(dumped) not in _CONTAINERS:
         return
     if found := _fields(kind := value.__class__, declared):
         _check_fields(value, dumped, kind, *found)
     elif isinstance(value, abc.Mapping if type(dumped) is dict else _LISTS) and len(value) == len(dumped):
-        own, items, inner = value, dumped, declared.items
-        if type(dumped) is dict:
+        own: abc.Iterable[Any] = value
+        items, inner = dumped, declared.items
+        if isinstance(value, abc.Mapping):
             own, items, inner = value.values(), dumped.values(), declared.values
         if not _CONTAINERS.isdisjoint(map(type, items)):
             for instance, item in zip(own, items):

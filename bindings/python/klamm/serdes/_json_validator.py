@@ -150,6 +150,8 @@ class Validator:
         try:
             self._validator.validate(text)
         except jsonschema_rs.ValidationError as error:
-            place = path_text(error.instance_path)
-            raise ValueError(f"it does not match its JSON schema at {place}: {error.message}") from None
+            path, reason = error.instance_path, error.message
+            if error.kind.name in ("additionalProperties", "unevaluatedProperties"):  # the message quotes the keys
+                path, reason = [*path, error.kind.as_dict()["unexpected"][0]], "the property is not allowed"
+            raise ValueError(f"it does not match its JSON schema at {path_text(path)}: {reason}") from None
         raise ValueError("it does not match its JSON schema")

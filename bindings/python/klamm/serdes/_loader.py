@@ -13,7 +13,7 @@ from types import NoneType
 from typing import Any
 
 from ..errors import SchemaMismatchError
-from ._long_numbers import LongNumber, has_decimal, with_exact_decimals
+from ._long_numbers import LongNumber, long_decimal_pattern, with_exact_decimals
 from ._models import (
     DATE,
     DATETIME,
@@ -127,7 +127,7 @@ class Loader:
         if not self._is_json:
             return validate
         # pydantic's rules for JSON differ from those for Python's values.
-        if not has_decimal(declared := Declared(model.hint, model.context)):
+        if not long_decimal_pattern(declared := Declared(model.hint, model.context)):
             return lambda value: validate(json.dumps(value))
         self.needs_digits = True
         return lambda value: validate(json.dumps(with_exact_decimals(value, [declared])))

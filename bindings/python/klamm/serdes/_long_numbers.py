@@ -1,16 +1,13 @@
 """Keeps the digits of a JSON number for a Decimal. Both json and pydantic read a fraction through a float."""
 
-import contextlib
 import decimal
 import re
-import typing
 from typing import Any
 
-from ..errors import SchemaMismatchError
-from ._models import Declared, Field, Mismatch, in_field
+from ._models import Declared, Mismatch, in_field
 
-MAY_BE_LONG = re.compile(rb"[0-9.]{16}|[0-9][eE]-?[0-9]{3}")
-"""Is found in any JSON with a number of which a float loses digits."""
+_LONG_NUMBER = rb"\s*+-?(?:(?=[0-9.]{16})[0-9]++[.eE]|[0-9.]++[eE]-?[0-9]{3})"  # an integer keeps its digits
+_UNESCAPED_KEY = re.compile(r"[\w -]+", re.ASCII)
 
 
 class LongNumber(float):
@@ -23,32 +20,24 @@ class LongNumber(float):
         return self._text
 
 
-def _fields(place: Declared) -> list[Field]:
-    fields = []
-    for model in place.models:
-        with contextlib.suppress(SchemaMismatchError):  # pydantic may know a local class that we cannot find
-            fields += [field for field in model.fields if not field.has_path]
-    return fields
+def _needs_digits(place: Declared) -> bool:
+    """An early validator expects a number, so it must not get a string."""
+    return decimal.Decimal in place.types and float not in place.types and not place.context.has_validator
 
 
-def has_decimal(declared: Declared) -> bool:
-    """Says whether the annotation has a Decimal at any depth."""
-    pending, seen = [declared], []
-    while pending:
-        place = pending.pop()
-        if decimal.Decimal in place.types:
-            return True
-        if place.types in seen:
-            continue
-        seen.append(place.types)
-        if any(map(typing.get_args, place.types)):
-            pending += [place.items, place.values]
-        pending += [field.declared for field in _fields(place)]
-    return False
+def long_decimal_pattern(declared: Declared) -> re.Pattern[bytes] | None:
+    """Returns a pattern that is found in any JSON object whose Decimal would lose digits. Is None without a Decimal."""
+    fields = [field for field, place in declared.walk() if _needs_digits(place)]
+    if not fields:
+        return None
+    keys = sorted({key for field in fields if field for key in field.read_keys})
+    if all(fields) and all(map(_UNESCAPED_KEY.fullmatch, keys)):
+        return re.compile(rb'"(?:%s)"\s*:' % "|".join(keys).encode() + _LONG_NUMBER)
+    return re.compile(rb"[:,\[]" + _LONG_NUMBER)
 
 
 def _exact(number: LongNumber, places: list[Declared]) -> float | str:
-    decimals = [place for place in places if decimal.Decimal in place.types and float not in place.types]
+    decimals = list(filter(_needs_digits, places))
     if not decimals or decimal.Decimal(str(number)) == decimal.Decimal(repr(number)):
         return number
     if any(str in place.types for place in decimals):
@@ -64,7 +53,7 @@ def with_exact_decimals(value: Any, places: list[Declared]) -> Any:
         return [with_exact_decimals(item, [place.items for place in places]) for item in value]
     if type(value) is not dict or not places:
         return value
-    fields = [field for place in places for field in _fields(place)]
+    fields = [field for place in places for field in place.known_fields if not field.has_path]
     values, result = [place.values for place in places if place.mappings], {}
     for key, item in value.items():
         inner = list(dict.fromkeys(field.declared for field in fields if key in field.read_keys))

@@ -3,6 +3,7 @@
 pydantic validates and dumps its own classes, with everything inside them. It is imported only if one appears.
 """
 
+import contextlib
 import dataclasses
 import datetime
 import decimal
@@ -14,7 +15,7 @@ from collections import abc
 from types import NoneType, UnionType
 from typing import Any, TypeAlias
 
-from .._error_text import describe
+from .._error_text import describe, quotes_data
 from ..errors import SchemaMismatchError
 
 Convert: TypeAlias = abc.Callable[[Any], Any]
@@ -108,7 +109,8 @@ def _is_only_for_json(serializer: Any) -> bool:
 
 
 def _leaves_input_to_pydantic(item: Any) -> bool:
-    return type(item).__name__ == "AfterValidator" or isinstance(getattr(item, "discriminator", None), str)
+    is_known = type(item).__name__ in ("AfterValidator", "SerializeAsAny")
+    return is_known or isinstance(getattr(item, "discriminator", None), str)
 
 
 def _settings_of(owner: Any) -> Any:
@@ -192,10 +194,16 @@ class Context:
     """Whether the application's code sees the value before pydantic does. Any data may then be valid."""
     has_serializer: bool = False
     """Whether the application's code makes the value's dump for Avro, which may then have any shape and order."""
+    has_json_serializer: bool = False
+    """The same for JSON."""
 
-    def adding(self, has_validator: bool, has_serializer: bool) -> "Context":
-        flags = self.has_validator or has_validator, self.has_serializer or has_serializer
-        return Context(self.is_reading, self.owner, *flags)
+    def adding(self, has_validator: bool = False, serializers: abc.Sequence[Any] = ()) -> "Context":
+        return dataclasses.replace(
+            self,
+            has_validator=self.has_validator or has_validator,
+            has_serializer=self.has_serializer or not all(map(_is_only_for_json, serializers)),
+            has_json_serializer=self.has_json_serializer or bool(serializers),
+        )
 
 
 class Declared:
@@ -205,6 +213,8 @@ class Declared:
         self.hint, self.context, self.place = hint, context, place
         self.members: list[Any] = []
         """The members of the union, without Annotated, aliases and type variables."""
+        self.dumps_subclasses = False
+        """Whether pydantic dumps a value by its own class, and not by the annotation."""
         self._add(hint)
 
         self.types: list[Any] = []
@@ -223,6 +233,8 @@ class Declared:
             parts = parts[:1]
         elif isinstance(hint, typing.TypeVar):
             parts = hint.__constraints__ or (hint.__bound__ or Any,)
+            has_default = getattr(hint, "has_default", bool)()
+            self.dumps_subclasses |= bool(hint.__bound__) and not has_default
         elif hasattr(hint, "__supertype__"):  # NewType
             parts = (hint.__supertype__,)
         elif hasattr(hint, "__value__"):  # the `type` statement
@@ -235,10 +247,11 @@ class Declared:
 
     def _add_metadata(self, metadata: tuple[Any, ...]) -> None:
         for item in metadata:
+            self.dumps_subclasses |= type(item).__name__ == "SerializeAsAny"
             if hasattr(item, "when_used"):
-                self.context = self.context.adding(False, not _is_only_for_json(item))
+                self.context = self.context.adding(serializers=[item])
             elif hasattr(item, "__get_pydantic_core_schema__") and not _leaves_input_to_pydantic(item):
-                self.context = self.context.adding(True, False)
+                self.context = self.context.adding(has_validator=True)
 
     def __str__(self) -> str:
         return " | ".join("None" if member is NoneType else name_of(member) for member in self.members)
@@ -282,7 +295,31 @@ class Declared:
 
     def _inner(self, hints: list[Any]) -> "Declared":
         is_open = not hints or any(hint in (Any, object, dict, *LISTS) for hint in self.types)
-        return Declared(typing.Union[tuple(hints + is_open * [Any])], self.context, self.place)
+        inner = Declared(typing.Union[tuple(hints + is_open * [Any])], self.context, self.place)
+        inner.dumps_subclasses |= self.dumps_subclasses
+        return inner
+
+    @functools.cached_property
+    def known_fields(self) -> list["Field"]:
+        """The fields of its models."""
+        fields = []
+        for model in self.models:
+            with contextlib.suppress(SchemaMismatchError):  # pydantic may know a local class that we cannot find
+                fields += model.fields
+        return fields
+
+    def walk(self) -> abc.Iterator[tuple["Field | None", "Declared"]]:
+        """Yields this annotation and those at any depth inside it, each with its field if it is that of a field."""
+        pending: list[tuple[Field | None, Declared]] = [(None, self)]
+        seen = []
+        while pending:
+            field, place = pending.pop()
+            yield field, place
+            if (place.types, place.context) not in seen:
+                seen.append((place.types, place.context))
+                if any(map(typing.get_args, place.types)):
+                    pending += [(None, place.items), (None, place.values)]
+                pending += [(inner, inner.declared) for inner in place.known_fields]
 
     @functools.cached_property
     def _adapter(self) -> Any:
@@ -373,6 +410,10 @@ class Model:
             raise SchemaMismatchError(f"{self} has an unknown annotation {error.name!r}: {advice}") from None
 
     def _pydantic_fields(self) -> list[Field]:
+        import pydantic
+
+        if self.kind is pydantic.BaseModel:  # it cannot be built
+            return []
         self.kind.model_rebuild(raise_errors=self.context.is_reading)  # resolves forward references
         fields = []
         for name, info in self.kind.model_fields.items():
@@ -432,7 +473,24 @@ class Model:
             adapter = _adapter_for(self.hint, self.context.owner)
             from_json, from_python = adapter.validate_json, adapter.validate_python
         validate: Convert = from_json if is_json else functools.partial(from_python, strict=False)  # Avro has no tuples
-        return validate
+
+        def validate_with_names(value: Any) -> Any:
+            try:
+                return validate(value)
+            except ValueError as error:
+                if quotes_data(error):
+                    vars(error)["_klamm_names"] = self._names
+                raise
+
+        return validate_with_names
+
+    @functools.cached_property
+    def _names(self) -> set[object]:
+        """The steps in the paths of pydantic's errors that are not data: fields, and a union's classes and tags."""
+        names: set[object] = set()
+        for field, place in Declared(self.hint, self.context).walk():
+            names.update(field.read_keys if field else (), map(name_of, place.types), place.literals)
+        return names
 
     def fields_in(self, names: abc.Container[str], is_writing: bool = False) -> dict[str, Field]:
         """Returns the field for each of a record's names that has one. An alias wins over an attribute's name."""
@@ -485,18 +543,20 @@ def _decorators(kind: Any, group: str) -> dict[str, Any]:
     return getattr(getattr(kind, "__pydantic_decorators__", None), group, {})
 
 
-def _customized(kind: Any, field: str | None) -> tuple[bool, bool]:
-    """Says whether a field, or else the class itself, has an early validator and whether it has a serializer."""
+def _customized(kind: Any, field: str | None) -> tuple[bool, list[Any]]:
+    """Says whether a field, or else the class itself, has an early validator, and returns its serializers."""
 
-    def modes(*groups: str) -> set[str]:
-        infos = [decorator.info for group in groups for decorator in _decorators(kind, group).values()]
-        infos = [info for info in infos if not _is_only_for_json(info)]
-        return {info.mode for info in infos if field is None or {field, "*"} & set(info.fields)}
+    def infos(*groups: str) -> list[Any]:
+        found = [decorator.info for group in groups for decorator in _decorators(kind, group).values()]
+        return [info for info in found if field is None or {field, "*"} & set(info.fields)]
+
+    def has_early(*groups: str) -> bool:
+        return any(info.mode != "after" for info in infos(*groups))
 
     if field:
-        return bool(modes("field_validators", "validators") - {"after"}), bool(modes("field_serializers"))
+        return has_early("field_validators", "validators"), infos("field_serializers")
     has_init = getattr(kind, "__pydantic_custom_init__", False)
-    return has_init or bool(modes("model_validators", "root_validators") - {"after"}), bool(modes("model_serializers"))
+    return has_init or has_early("model_validators", "root_validators"), infos("model_serializers")
 
 
 @functools.lru_cache(4096)

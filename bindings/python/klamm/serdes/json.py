@@ -17,7 +17,7 @@ from ._json_mismatches import Mismatches, branch_of
 from ._json_subclasses import check_dump
 from ._json_validator import Validator
 from ._loader import Loader
-from ._long_numbers import MAY_BE_LONG, LongNumber
+from ._long_numbers import LongNumber, long_decimal_pattern
 from ._models import (
     UNDECLARED,
     Declared,
@@ -113,9 +113,9 @@ def _parser(declared: Declared) -> Callable[[bytes], Any]:
     if len(declared.members) > 1 or not is_pydantic(hint := declared.members[0]):
         return parse
     validate = model_of(hint, declared.context).validator(is_json=True)  # faster than parsing it twice
-    return (
-        (lambda data: parse(data) if MAY_BE_LONG.search(data) else validate(data)) if loader.needs_digits else validate
-    )
+    if not (pattern := long_decimal_pattern(declared)):
+        return validate
+    return lambda data: parse(data) if pattern.search(data) or not data.startswith((b"{", b"[")) else validate(data)
 
 
 def _validator(schema: Schema, imports: Imports) -> Validator:

@@ -63,7 +63,7 @@ class JsonChecks {
   struct Suspect {
     Json* given;
     std::int64_t kept;
-    std::int64_t probe;
+    Json probe;
   };
 
   /// Parsing and destroying do not recurse, but converting, copying and printing do.
@@ -97,7 +97,11 @@ class JsonChecks {
     const auto bits = kept.get<std::int64_t>();
     if (given.is_number_float()) {
       // As doubles, the limits of 64-bit integers equal the numbers just beyond them.
-      if (real == kept.get<double>() && std::abs(real) < 0x1p63) return std::nullopt;
+      if (real == kept.get<double>() && std::abs(real) < (kept.is_number_unsigned() ? 0x1p64 : 0x1p63))
+        return std::nullopt;
+      // A cast drops this probe's fraction, but a from_json() that rounds on purpose does not.
+      if (real != std::trunc(real) && std::abs(real - kept.get<double>()) < 1)
+        return Suspect{&given, bits, static_cast<double>(bits ^ 1) + (bits < 0 ? -0.75 : 0.75)};
       if (real != std::trunc(real) || std::abs(real) >= 0x1p31) return Suspect{&given, bits, bits ^ 1};
     }
     const auto whole = given.get<std::int64_t>();

@@ -925,6 +925,57 @@ def test_avro_takes_a_serializers_number_only_in_the_unit_of_its_field(registry,
             write(serialize)
 
 
+def test_avro_checks_a_serializers_unit_between_dates_and_timestamps(registry, context):
+    def write(kind, value, number):
+        context.topic = uuid.uuid4().hex
+        Event = model("pydantic", "Event", at=Annotated[type(value), pydantic.PlainSerializer(lambda _: number)])
+        data = AvroSerializer(registry, record("Event", at=kind)).serialize(Event(at=value), context)
+        return AvroDeserializer(registry).deserialize(data, context)["at"]
+
+    at = datetime(2027, 1, 8, tzinfo=UTC)
+    seconds = int(at.timestamp())
+    assert write(DATE, at.replace(hour=23), seconds // 86400) == at.date()
+    assert write(TIME, at.date(), seconds * 1000) == at
+    for kind, value in ((DATE, at), (TIME, at.date())):
+        with pytest.raises(errors.SerializationError, match="at: .*not its"):
+            write(kind, value, seconds)
+
+
+@pytest.mark.parametrize("hint", [None, datetime, int])
+@pytest.mark.parametrize("kind", [DATE, TIME | {"logicalType": "local-timestamp-millis"}])
+def test_avro_reads_no_time_with_another_meaning(registry, context, register, kind, hint):
+    reader = AvroDeserializer(registry, record("Row", at=TIME), into=hint and model("dataclass", "Row", at=hint))
+    with pytest.raises(errors.SchemaMismatchError, match=f"at: cannot convert {kind['logicalType']} to timestamp"):
+        reader.deserialize(register(record("Row", at=kind)) + b"\2", context)
+
+
+@pytest.mark.parametrize("number", ["1234567890.1234567891", "-0.10000000000000000001", "1e-400"])
+def test_json_finds_a_long_number_wherever_a_decimal_is(registry, context, register, number):
+    def read(into, form):
+        return JsonDeserializer(registry, into=into).deserialize(prefix + (form % number).encode(), context)
+
+    prefix, exact = register({}, "JSON"), Decimal(number)
+    assert read(model("pydantic", "Row", price=Decimal), '{"price" :\n%s}').price == exact
+    assert read(model("pydantic", "Row", größe=Decimal), '{"gr\\u00f6\\u00dfe": %s}').größe == exact
+    assert read(model("pydantic", "Row", prices=list[Decimal]), '{"prices": [1, %s]}').prices == [1, exact]
+    assert read(pydantic.RootModel[Decimal], "%s").root == exact
+    Row = model("pydantic", "Row", line=pydantic.SerializeAsAny[model("pydantic", "Line", price=Decimal)])
+    assert read(Row, '{"line": {"price": %s}}').line.price == exact
+
+
+def test_json_parses_only_once_unless_a_decimal_is_long(registry, carry, monkeypatch):
+    Row = model("pydantic", "Row", price=Decimal, id=str, micros=int, rates=list[float])
+    row = Row(price="0.12345678901234567", id="550e8400-e29b", micros=1767225600000000, rates=[1 / 3])
+    monkeypatch.setattr("klamm.serdes.json._decode_exactly", None)
+    assert carry(JsonSerializer(registry, {}), row, JsonDeserializer(registry, into=Row)) == row
+
+
+def test_json_gives_a_decimals_validator_a_number(registry, context, register):
+    Row = model("pydantic", "Row", price=Annotated[Decimal, pydantic.BeforeValidator(lambda v: round(v, 2))])
+    data = register({}, "JSON") + b'{"price": 19.989999999999998}'
+    assert JsonDeserializer(registry, into=Row).deserialize(data, context).price == Decimal("19.99")
+
+
 def test_json_keeps_all_digits_of_a_pydantic_decimal(registry, context, register):
     Line = model("pydantic", "Line", price=Decimal | None, rate=float, rest=Any)
     Order = model("pydantic", "Order", lines=list[Line], taxes=dict[str, Decimal])
@@ -956,8 +1007,68 @@ def test_json_refuses_a_subclass_whose_fields_pydantic_would_drop(registry, carr
     assert write(Payment, pydantic.create_model("Cash", __base__=Payment)(cents=1)) == {"cents": 1}
 
 
-def assert_hides_the_data(call, field):
-    with pytest.raises(errors.KafkaError, match=field) as caught:
+def test_json_takes_a_field_for_any_pydantic_model(registry, carry):
+    Bound = TypeVar("Bound", bound=pydantic.BaseModel)
+
+    class Envelope(pydantic.BaseModel, Generic[Bound]):
+        body: Bound | None = None
+        price: Decimal = Decimal(1)
+
+    Open = model("pydantic", "Open", body=pydantic.SerializeAsAny[pydantic.BaseModel] | None, price=Decimal)
+    writer, body = JsonSerializer(registry, {}), model("pydantic", "Body", id=int)(id=1)
+    for kind in (Envelope, Open):
+        assert carry(writer, kind(body=body, price=2), JsonDeserializer(registry)) == {"body": {"id": 1}, "price": "2"}
+        assert carry(writer, kind(body=None, price=2), JsonDeserializer(registry, into=kind)).price == 2
+    with pytest.raises(errors.SerializationError, match="body: pydantic has dropped Body.id"):
+        carry(writer, model("pydantic", "Closed", body=pydantic.BaseModel)(body=body), JsonDeserializer(registry))
+
+
+def test_json_takes_a_subclass_whose_fields_are_left_out_on_purpose(registry, carry):
+    Payment = model("pydantic", "Payment", cents=int)
+
+    class Card(Payment):
+        last4: str | None = pydantic.Field(None, exclude_if=lambda value: value is None)
+
+    class Order(pydantic.BaseModel):
+        open: pydantic.SerializeAsAny[Payment]
+        many: pydantic.SerializeAsAny[list[Payment]]
+        annotated: Annotated[Payment, pydantic.PlainSerializer(lambda value: {"ref": 1}, when_used="json")]
+        decorated: Payment
+
+        @pydantic.field_serializer("decorated", when_used="json")
+        def refer(self, value):
+            return {"ref": 2}
+
+    card = Card(cents=1)
+    order = Order(open=card, many=[card], annotated=card, decorated=card)
+    written = {"open": {"cents": 1}, "many": [{"cents": 1}], "annotated": {"ref": 1}, "decorated": {"ref": 2}}
+    assert carry(JsonSerializer(registry, {}), order, JsonDeserializer(registry)) == written
+
+
+@pytest.mark.parametrize("kind", ["avro", "json"])
+def test_pydantics_error_quotes_no_key_that_looks_like_a_field(registry, carry, kind):
+    Row = model("pydantic", "Row", cards=dict[str, model("pydantic", "Card", cents=pydantic.PositiveInt)])
+    schema = record("Row", cards={"type": "map", "values": record("Card", cents="long")})
+    writer, reader = {
+        "avro": (AvroSerializer(registry, schema), AvroDeserializer(registry, into=Row)),
+        "json": (JsonSerializer(registry, {}), JsonDeserializer(registry, into=Row)),
+    }[kind]
+    with pytest.raises(errors.SerializationError, match=re.escape("$.cards[*].cents: ")):
+        carry(writer, {"cards": {"alice_smith": {"cents": -1}}}, reader)
+
+
+@pytest.mark.parametrize(
+    "rule",
+    [{"additionalProperties": False}, {"additionalProperties": False, "patternProperties": {"^a": {}}}]
+    + [{"unevaluatedProperties": False}, {"propertyNames": {"maxLength": 3}}, {"propertyNames": False}],
+)
+def test_a_json_schemas_error_quotes_no_key(rule):
+    schema = {"$schema": "https://json-schema.org/draft/2020-12/schema", "properties": {"card": rule}}
+    assert_hides_the_data(lambda: json_validator(schema)({"card": {"4242@x.org": 1}}), r"\$\.card", ValueError)
+
+
+def assert_hides_the_data(call, field, kind=errors.KafkaError):
+    with pytest.raises(kind, match=field) as caught:
         call()
     chain = "".join(traceback.format_exception(caught.value, limit=0))
     assert "4242" not in chain

@@ -6,6 +6,7 @@ import gc
 import json
 import pickle
 import signal
+import traceback
 import weakref
 
 import pydantic
@@ -67,6 +68,16 @@ def test_a_bad_record_is_raised_until_it_is_skipped(kafka, member, read):
         assert (error.record.value, error.is_key, type(error.__cause__)) == (b"oops", False, ValueError)
         consumer.seek(error.topic_partition, error.offset + 1)
         assert read(consumer)[0].value == 11
+
+
+def test_no_traceback_quotes_what_pydantic_refuses(kafka, member):
+    Card = pydantic.create_model("Card", number=int)
+    kafka.produce("cards", ['{"number": "4242x"}'])
+    with klamm.Consumer(member, ["cards"], value_deserializer=Card.model_validate_json) as consumer:
+        with pytest.raises(errors.RecordDeserializationError, match="number") as caught:
+            next(iter(consumer))
+    assert "4242x" not in "".join(traceback.format_exception(caught.value, limit=0))
+    assert isinstance(caught.value.__context__, pydantic.ValidationError)
 
 
 def test_neither_a_dead_letter_nor_the_log_quotes_what_pydantic_refuses(kafka, member, caplog):

@@ -1,6 +1,7 @@
 #include <klamm/serdes/json.h>
 #include <pthread.h>
 
+#include <cmath>
 #include <map>
 #include <set>
 #include <tuple>
@@ -24,6 +25,12 @@ struct OnlyRead {
   int x = 0;
 };
 static void from_json(const nlohmann::json& json, OnlyRead& value) { json.at("x").get_to(value.x); }
+
+struct Rounded {
+  long x = 0;
+};
+static void from_json(const nlohmann::json& json, Rounded& value) { value.x = std::lround(json.get<double>()); }
+static void to_json(nlohmann::json& json, const Rounded& value) { json = value.x; }
 }  // namespace klamm::test
 
 template <>
@@ -80,7 +87,9 @@ TEST_F(JsonSerdes, TheCodecRefusesANumberThatItsFieldCannotHold) {
         << number;
   }
   EXPECT_FAILS(JsonCodec<std::uint8_t>::decode("256"), "does not fit");
+  EXPECT_FAILS(JsonCodec<std::uint8_t>::decode("254.5"), "does not fit");
   EXPECT_FAILS(JsonCodec<std::uint64_t>::decode("-1"), "does not fit");
+  EXPECT_FAILS(JsonCodec<std::uint64_t>::decode("18446744073709551616"), "does not fit");
   EXPECT_FAILS(JsonCodec<std::int64_t>::decode("9223372036854775808"), "does not fit");
   EXPECT_FAILS(JsonCodec<float>::decode("1e60"), "does not fit");
 }
@@ -89,6 +98,9 @@ TEST_F(JsonSerdes, TheCodecTakesEveryNumberThatFits) {
   EXPECT_EQ(Codec<Point>::decode(R"({"x":-2147483648,"y":1.5})").x, INT32_MIN);
   EXPECT_EQ(Codec<Point>::decode(R"({"x":2e3})").x, 2000);
   EXPECT_EQ(JsonCodec<std::uint64_t>::decode("18446744073709551615"), UINT64_MAX);
+  EXPECT_EQ(JsonCodec<std::uint64_t>::decode("1e19"), 10'000'000'000'000'000'000U);
+  for (const double number : {21.6, 21.4, 22.4, -0.4, -0.6, -21.6})
+    EXPECT_EQ(JsonCodec<Rounded>::decode(std::to_string(number)).x, std::lround(number));
   EXPECT_EQ(JsonCodec<std::int64_t>::decode("1e12"), 1'000'000'000'000);
   EXPECT_EQ(JsonCodec<std::vector<float>>::decode("[0.1,20000001]"), (std::vector{0.1F, 2e7F}));
   EXPECT_EQ(JsonCodec<std::set<int>>::decode("[257,2.0,1]"), (std::set{1, 2, 257}));
