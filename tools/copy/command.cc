@@ -24,7 +24,8 @@ constexpr Option kCopyOptions[] = {
     {"to-file", Takes::Value, "FILE", "Save the topic and its settings in this file."},
     {"from-file", Takes::Value, "FILE", "Restore the topic that --to-file has saved."},
     {"resume", Takes::Nothing, "",
-     "Continue an earlier copy to this target, also with the records that have come since. Without one, begin."},
+     "Continue an earlier copy to this target, also with the records that have come since. Without one, begin "
+     "if the target is empty."},
     {"append", Takes::Nothing, "", "Allow a target topic that has other records."},
     {"config", Takes::Value, "KEY=VALUE", "A setting of the new topic, instead of the source's. May be repeated."},
     {"replication-factor", Takes::Value, "NUMBER",
@@ -34,7 +35,7 @@ constexpr Option kCopyOptions[] = {
     {"allow-deletion", Takes::Nothing, "", "Copy even if the target's retention or compaction will delete records."},
     {"allow-new-timestamps", Takes::Nothing, "", "Copy even if the target will replace timestamps."},
     {"allow-gaps", Takes::Nothing, "",
-     "Go on if the source has deleted records that are not copied yet, or if the file is incomplete."},
+     "Go on if the source may have deleted records that are not copied yet, or if the file is incomplete."},
     {"timeout", Takes::Value, "DURATION",
      "Wait this long for a node, an acknowledgement or the end of an open transaction (default 1m)."},
 };
@@ -95,11 +96,11 @@ PropertyMap otherClusterProperties(const Arguments& arguments) {
 }
 
 int transfer(Source& source, Target& target, const Route& route) {
-  const Offsets from = target.open();
+  const Position from = target.open();
   std::vector<std::string> problems;
   std::int64_t records = 0;
   try {
-    CopyProgress progress(source.contents(), from);
+    CopyProgress progress(source.contents(), from.offsets);
     problems = source.read(from, [&](const Record& record) {
       target.write(record);
       progress.add(record);
@@ -119,8 +120,9 @@ int transfer(Source& source, Target& target, const Route& route) {
     say("The copy is incomplete. To continue it, repeat the command with --resume.");
     return 1;
   }
-  print(fmt::format("Copied {}{} record{} from {} to {}.\n", records, from == source.contents().begin ? "" : " more",
-                    records == 1 ? "" : "s", printable(route.source), printable(route.target)));
+  print(fmt::format("Copied {}{} record{} from {} to {}.\n", records,
+                    from.offsets == source.contents().begin ? "" : " more", records == 1 ? "" : "s",
+                    printable(route.source), printable(route.target)));
   return 0;
 }
 

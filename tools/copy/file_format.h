@@ -1,9 +1,9 @@
 #pragma once
 // The file of `klamm copy --to-file`, with one JSON object on each line. Does no I/O.
 //
-//     {"klammCopy":1,"topic":"t","id":"...","replicationFactor":3,"settings":{},"inherited":{},"offsets":[0,0],"time":T}
-//     {"partition":1,"offset":7,"timestamp":T,"key":F,"value":F,"headers":[]}       as in quick/record_json.h
-//     {"klammCopyEnd":1,"records":1,"offsets":[0,9],"time":T}
+//   {"klammCopy":1,"topic":"t","id":"...","replicationFactor":3,"settings":{},"inherited":{},"offsets":[0,0],"time":T}
+//   {"partition":1,"offset":7,"timestamp":T,"key":F,"value":F,"headers":[]}       as in quick/record_json.h
+//   {"klammCopyEnd":1,"records":1,"offsets":[0,9],"time":T}
 //
 // "offsets" has the source's first or end offset for each partition. Each run that finishes adds an end line, which
 // counts all records before it. A file is complete only if it ends with one.

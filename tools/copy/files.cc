@@ -63,12 +63,12 @@ class FileSource : public Source {
 
   [[nodiscard]] const Contents& contents() const override { return whole_.contents(); }
 
-  std::vector<std::string> read(const Offsets& from, const OnRecord& onRecord) override {
+  std::vector<std::string> read(const Position& from, const OnRecord& onRecord) override {
     FileParser parser;
     const auto changed = [&] { return std::runtime_error(file_.path() + " has changed during the copy"); };
     scanFile(file_, size_, LastLine::KeepIfValid, parser, [&](const Record& record) {
-      if (record.index() >= from.size()) throw changed();
-      if (record.offset >= from[record.index()]) onRecord(record);
+      if (record.index() >= from.offsets.size()) throw changed();
+      if (record.offset >= from.offsets[record.index()]) onRecord(record);
     });
     if (parser.records() != whole_.records()) throw changed();
     return {};
@@ -86,12 +86,12 @@ class FileTarget : public Target {
   FileTarget(const std::string& path, const Contents& source, Permissions permissions)
       : file_(path, O_RDWR | O_CREAT | O_APPEND), source_(source), permissions_(permissions) {}
 
-  Offsets open() override {
+  Position open() override {
     if (!file_.tryLock()) throw std::runtime_error("another klamm copy is writing " + file_.path());
     const std::int64_t size = file_.size();
     if (size == 0) {
       file_.write(headerLine(source_));
-      return source_.begin;
+      return {source_.begin, source_.time};
     }
     if (!permissions_.resume)
       throw std::runtime_error(file_.path() + " exists. Name another file, or add --resume to continue that copy");
@@ -99,7 +99,8 @@ class FileTarget : public Target {
     FileParser parser;
     const std::int64_t whole = scanFile(file_, size, LastLine::NeedsLineEnd, parser, nullptr);
     const Contents& saved = parser.contents();
-    Offsets from = resumeOffsets(saved.id, {saved.end, saved.time}, source_, permissions_.gaps);
+    Position from{saved.end, saved.time, parser.isComplete()};
+    from.offsets = resumeOffsets(saved.id, from, source_, permissions_.gaps);
     records_ = parser.records();
     file_.truncate(whole);
     if (char last = 0; file_.read(whole - 1, &last, 1) == 1 && last != '\n') file_.write("\n");  // after a lone header

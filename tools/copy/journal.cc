@@ -61,7 +61,7 @@ std::optional<Journal> Journal::parse(std::string_view text) {
 std::string Journal::text() const { return nlohmann::json(*this).dump(); }
 
 Position Journal::position() const {
-  Position position{.time = time};
+  Position position{.time = time, .isFinished = isFinished};
   for (const PartitionJournal& partition : partitions) position.offsets.push_back(partition.sourceOffset);
   return position;
 }

@@ -41,6 +41,7 @@ using Offsets = std::vector<std::int64_t>;  ///< one for each partition
 struct Position {
   Offsets offsets = {};   ///< the source's next offsets
   std::int64_t time = 0;  ///< when the copy began, or when the last run that finished it began
+  bool isFinished = false;
 };
 
 /// The facts about some records that decide whether a topic keeps them. Threading: value type.
@@ -102,16 +103,16 @@ class Source {
   virtual ~Source() = default;
   [[nodiscard]] virtual const Contents& contents() const = 0;
   /// Passes on the records from `from` to the end of the contents, in each partition's order. Returns a sentence for
-  /// each reason why some could not be read.
-  [[nodiscard]] virtual std::vector<std::string> read(const Offsets& from, const OnRecord& onRecord) = 0;
+  /// each reason why some may be missing.
+  [[nodiscard]] virtual std::vector<std::string> read(const Position& from, const OnRecord& onRecord) = 0;
 };
 
 /// After a failure or a kill at any point, a target holds a prefix of each partition. Threading: one thread.
 class Target {
  public:
   virtual ~Target() = default;
-  /// Checks or creates the target, and returns the source's offsets at which the copy continues.
-  [[nodiscard]] virtual Offsets open() = 0;
+  /// Checks or creates the target, and returns where the copy continues.
+  [[nodiscard]] virtual Position open() = 0;
   virtual void write(const Record& record) = 0;
   /// Blocks until all records are stored.
   virtual void flush() = 0;

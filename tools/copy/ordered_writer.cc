@@ -18,6 +18,11 @@ Config writerConfig(const Cluster& cluster) {
     if (given != value && given != "-1") say(fmt::format("A copy needs {}={}, and uses that instead.", key, value));
     config.set(key, value);
   }
+  // Without idempotence, a retry after a lost response would store the batch twice.
+  if (!config.get(klamm::config::enableIdempotence, ClientKind::Producer)) {
+    say("With enable.idempotence=false, a copy needs retries=0, and stops at the first failure.");
+    config.set("retries", 0).set("message.send.max.retries", "");  // an empty value unsets librdkafka's key
+  }
   const Millis oneAttempt = config.get(klamm::config::lingerMs, ClientKind::Producer) +
                             config.get(klamm::config::requestTimeoutMs, ClientKind::Producer);
   for (const char* key : {"delivery.timeout.ms", "max.block.ms"})

@@ -80,8 +80,16 @@ std::optional<Hazard> TargetRules::hazardFor(const RecordFacts& facts) const {
     if (target.compacts && !isSourceCompacted)
       return Hazard{"delete all but the last record of each key, because only the target is compacted",
                     "cleanup.policy=delete", kOption};
+    if (target.retentionMs < minRetentionMs)
+      return Hazard{"delete records by its retention.ms that the source may keep", "retention.ms=-1", kOption};
+    if (target.retentionBytes < minRetentionBytes)
+      return Hazard{"delete records by its retention.bytes that the source may keep", "retention.bytes=-1", kOption};
   }
   return std::nullopt;
+}
+
+bool mayHaveDroppedTombstones(const Contents& source, std::int64_t since, std::int64_t now) {
+  return now - since > TopicLimits::of(source.allSettings()).tombstoneMs;
 }
 
 Offsets resumeOffsets(const std::string& sourceId, const Position& position, const Contents& source, bool allowsGaps) {
@@ -102,9 +110,8 @@ Offsets resumeOffsets(const std::string& sourceId, const Position& position, con
     offsets[partition] = std::max(offsets[partition], source.begin[partition]);
   }
 
-  // If the copy has a key's value, and the source has dropped its tombstone since, the key would live on in the target.
-  if (!allowsGaps && offsets != source.end &&
-      source.time - position.time > TopicLimits::of(source.allSettings()).tombstoneMs)
+  const bool isUpToDate = position.isFinished && offsets == source.end;
+  if (!allowsGaps && !isUpToDate && mayHaveDroppedTombstones(source, position.time, source.time))
     refuse(
         "may have dropped tombstones that the copy lacks: its delete.retention.ms has passed. Copy it to a new target, "
         "or add --allow-gaps");

@@ -38,10 +38,16 @@ struct TargetRules {
   bool isSourceCompacted = false;
   Permissions permissions = {};
   std::int64_t now = 0;
+  std::int64_t minRetentionMs = 0;  ///< the source's, unless the command line has chosen another
+  std::int64_t minRetentionBytes = 0;
 
   /// Allocates nothing, so that it can check each record.
   [[nodiscard]] std::optional<Hazard> hazardFor(const RecordFacts& facts) const;
 };
+
+/// Returns true if `source` may have dropped a tombstone that was written after the time `since`. If the copy has that
+/// key's value, the key would live on in the target.
+[[nodiscard]] bool mayHaveDroppedTombstones(const Contents& source, std::int64_t since, std::int64_t now);
 
 /// Returns the offsets at which a copy of the topic `sourceId` continues. Throws std::runtime_error if `source` is
 /// another topic, or no longer has all that follows `position`.

@@ -10,11 +10,14 @@
 namespace klamm::tools::copy {
 namespace {
 
-TargetRules rulesFor(const TopicSettings& settings, const Contents& source, Permissions permissions) {
+TargetRules rulesFor(const TopicSettings& settings, const Contents& source, const TargetOptions& options) {
+  const TopicLimits kept = TopicLimits::of(source.allSettings());  // without its settings, it may keep everything
   return {.target = TopicLimits::of(settings),
-          .isSourceCompacted = TopicLimits::of(source.allSettings()).compacts,
-          .permissions = permissions,
-          .now = systemClock().wallMillis()};
+          .isSourceCompacted = kept.compacts,
+          .permissions = options.permissions,
+          .now = systemClock().wallMillis(),
+          .minRetentionMs = options.settings.contains("retention.ms") ? 0 : kept.retentionMs,
+          .minRetentionBytes = options.settings.contains("retention.bytes") ? 0 : kept.retentionBytes};
 }
 
 CreatedTopic requestTopic(Cluster& cluster, const NewTopic& topic, bool validateOnly) {
@@ -83,7 +86,7 @@ PreparedTopic createTarget(Cluster& cluster, const Contents& source, const Targe
     throw std::runtime_error(fmt::format(
         "the retention of topic '{}' would be unknown. Add --config retention.ms=-1, or --allow-deletion", topic.name));
   settings.try_emplace("cleanup.policy", "delete");
-  const TargetRules rules = rulesFor(settings, source, options.permissions);
+  const TargetRules rules = rulesFor(settings, source, options);
   if (const auto hazard = rules.hazardFor(source.facts))
     throw std::runtime_error(hazard->message(topic.name, /*topicExists=*/false));
 
@@ -99,9 +102,10 @@ void requireGivenSettings(const std::string& topic, const FoundTopic& found, con
                           const TargetOptions& options) {
   for (const auto& [name, value] : options.settings) {
     if (!settings.contains(name) || splitList(settings.at(name)) != splitList(value))
-      throw std::runtime_error(fmt::format(
-          "topic '{}' exists with another {}, and --config is only for a new topic. Change it with klamm configs",
-          topic, name));
+      throw std::runtime_error(
+          fmt::format("topic '{}' exists with another {}, and --config is only for a new topic. Change it with klamm "
+                      "configs, or remove --config",
+                      topic, name));
   }
   if (options.replicationFactor.value_or(found.replicationFactor) != found.replicationFactor)
     throw std::runtime_error(fmt::format("topic '{}' exists with replication factor {}. Remove --replication-factor",
@@ -126,7 +130,7 @@ PreparedTopic checkTarget(Cluster& cluster, const FoundTopic& found, const Conte
   const TopicSettings settings = entries ? settingsOf(*entries) : options.settings;
   requireGivenSettings(topic, found, settings, options);
 
-  const TargetRules rules = rulesFor(settings, source, permissions);
+  const TargetRules rules = rulesFor(settings, source, options);
   // The source's oldest records may have been copied long ago.
   if (const auto hazard = rules.hazardFor(permissions.resume ? RecordFacts() : source.facts))
     throw std::runtime_error(hazard->message(topic, /*topicExists=*/true));

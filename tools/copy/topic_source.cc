@@ -9,17 +9,25 @@
 namespace klamm::tools::copy {
 namespace {
 
+Config readerConfig(const Cluster& cluster) {
+  Config config{{"fetch.max.bytes", 8 << 20}};
+  config.merge(cluster.config(ClientKind::Consumer));
+  // In the target, an aborted record would count as committed.
+  if (config.get(klamm::config::isolationLevel, ClientKind::Consumer) != "read_committed")
+    say("A copy needs isolation.level=read_committed, and uses that instead.");
+  config.set("isolation.level", "read_committed");
+  return config;
+}
+
 /// Threading: one thread.
 class TopicSource : public Source {
  public:
   TopicSource(Cluster& cluster, bool readsSettings, Permissions permissions)
       : cluster_(cluster),
-        config_(Config{{"fetch.max.bytes", 8 << 20}}.merge(cluster.config(ClientKind::Consumer))),
-        reader_(config_, permissions.gaps ? inspect::DeletedRecords::Skip : inspect::DeletedRecords::Throw),
-        search_{
-            .topic = cluster.topic(),
-            .isBackward = false,
-            .isReadCommitted = config_.get(klamm::config::isolationLevel, ClientKind::Consumer) == "read_committed"} {
+        allowsGaps_(permissions.gaps),
+        reader_(readerConfig(cluster),
+                permissions.gaps ? inspect::DeletedRecords::Skip : inspect::DeletedRecords::Throw),
+        search_{.topic = cluster.topic(), .isBackward = false, .isReadCommitted = true} {
     const auto found = cluster_.findTopic();
     if (!found)
       throw std::runtime_error(fmt::format("topic '{}' does not exist{}", cluster_.topic(), cluster_.suggestion()));
@@ -33,10 +41,17 @@ class TopicSource : public Source {
 
   [[nodiscard]] const Contents& contents() const override { return contents_; }
 
-  std::vector<std::string> read(const Offsets& from, const OnRecord& onRecord) override {
+  std::vector<std::string> read(const Position& from, const OnRecord& onRecord) override {
     if (hasOpenTransaction_) say("The source has an open transaction. The copy waits for its end.");
     try {
-      return explain(cluster_.read(reader_, search_.isReadCommitted, from, contents_.end, onRecord));
+      auto problems = explain(cluster_.read(reader_, search_.isReadCommitted, from.offsets, contents_.end, onRecord));
+      if (!allowsGaps_ && from.offsets != contents_.end &&
+          mayHaveDroppedTombstones(contents_, from.time, systemClock().wallMillis()))
+        problems.push_back(fmt::format(
+            "Topic '{}' may have dropped tombstones that the copy lacks: its delete.retention.ms has passed. Raise "
+            "that and copy to a new target, or add --allow-gaps.",
+            contents_.topic));
+      return problems;
     } catch (const OffsetOutOfRangeException&) {
       return {
           fmt::format("Topic '{}' deleted records before they were copied. To go on without them, add --allow-gaps.",
@@ -87,7 +102,7 @@ class TopicSource : public Source {
   }
 
   Cluster& cluster_;
-  const Config config_;
+  const bool allowsGaps_;
   inspect::TopicReader reader_;
   const inspect::Search search_;
   Contents contents_;

@@ -24,20 +24,22 @@ class TopicTarget : public Target {
         options_(std::move(options)),
         writer_(cluster, options_.permissions.append) {}
 
-  Offsets open() override {
+  Position open() override {
     JournalFile::createRoot();  // if that fails, there should be no new topic
     const PreparedTopic topic = prepareTopic(cluster_, source_, options_);
     rules_ = topic.rules;
     file_.emplace(topic.id);
     std::optional<Journal> saved = topic.isNew ? std::nullopt : file_->load();
     const Permissions& may = options_.permissions;
-    if (saved && may.resume && (saved->sourceId == source_.id || !may.append))
+    if (saved && may.resume && (saved->sourceId == source_.id || !may.append)) {
       resume(*std::move(saved));
-    else
+    } else {
       journal_ = Journal::start(source_, topic.isNew ? Offsets(source_.begin.size()) : endsForNewCopy(saved));
+      if (may.append) file_->save(journal_);  // without it, --resume would refuse after an early failure
+    }
     journal_.isFinished = false;
     for (const PartitionJournal& partition : journal_.partitions) bytes_.push_back(partition.bytes);
-    return journal_.position().offsets;
+    return journal_.position();
   }
 
   void write(const Record& record) override {
@@ -75,10 +77,14 @@ class TopicTarget : public Target {
     if (isSameSource && !saved->isFinished)
       refuse(fmt::format("has an unfinished copy of this source. Add --resume, or delete {} to forget that copy",
                          file_->folder()));
-    if (begins == ends || options_.permissions.append) return ends;
-    if (isSameSource) refuse("has a copy of this source. Add --resume to copy only the records that have come since");
+    if (begins == ends) return ends;
     if (options_.permissions.resume)
-      refuse("has records, but no copy to it has run for this user on this machine. Resume there, or name a new topic");
+      refuse(
+          "has records, but this user on this machine has no progress of a copy from this source, so --resume could "
+          "repeat some. Resume where the copy ran, or name a new topic. To add all records, use --append without "
+          "--resume");
+    if (options_.permissions.append) return ends;
+    if (isSameSource) refuse("has a copy of this source. Add --resume to copy only the records that have come since");
     refuse("has records. Name a new topic, or add --append");
     return ends;
   }

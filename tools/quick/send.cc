@@ -37,6 +37,7 @@ constexpr Option kSendOptions[] = {
     {"null", Takes::Nothing, "", "Send empty values as null, which deletes a key in a compacted topic.", 'Z'},
     {"json", Takes::Nothing, "", "Read records as klamm tail --json prints them, and print the report as JSON."},
     {"repartition", Takes::Nothing, "", "With --json, choose partitions by key instead of keeping them."},
+    {"allow-deletion", Takes::Nothing, "", "With --json, send even records that are older than the topic's retention."},
     schemas::kRegistryOption,
     {"schema", Takes::Value, "FILE|ID|latest",
      "Take values as JSON, and encode them with this schema. A file is registered first. The serializers' keys apply, "
@@ -113,13 +114,15 @@ class SendParser {
                  .isAvroJson = arguments.has("avro-json")},
         isJson_(arguments.has("json")),
         sendsNull_(arguments.has("null")),
-        repartitions_(arguments.has("repartition")) {
+        repartitions_(arguments.has("repartition")),
+        allowsDeletion_(arguments.has("allow-deletion")) {
     if (separator_ && (key_ || isJson_)) throw UsageError("--key-separator cannot be used with --key or --json");
     if (keyEncoding_.schema && !key_ && !separator_ && !isJson_)
       throw UsageError("--key-schema needs --key, --key-separator or --json");
     if (encoded_.isAvroJson && !hasSchema()) throw UsageError("--avro-json needs --schema or --key-schema");
     if (partition_.value_or(0) < 0) throw UsageError("--partition must be 0 or more");
     if (repartitions_ && (!isJson_ || partition_)) throw UsageError("--repartition needs --json, and no --partition");
+    if (allowsDeletion_ && !isJson_) throw UsageError("--allow-deletion needs --json");
     for (const std::string_view header : arguments.all("header")) {
       const std::size_t equals = header.find('=');
       addedHeaders_.push_back({header.substr(0, equals)});
@@ -153,7 +156,8 @@ class SendParser {
     return {.keepsPartition = keepsPartitions() && json_.partition >= 0,
             .hasKey = key_ || json_.key,
             .partitionCount = json_.partitionCount,
-            .timestamp = json_.timestamp};
+            .timestamp = json_.timestamp,
+            .mayExpire = allowsDeletion_};
   }
 
   /// The record is valid until the next call. Throws std::invalid_argument.
@@ -196,6 +200,7 @@ class SendParser {
   bool isJson_;
   bool sendsNull_;
   bool repartitions_;
+  bool allowsDeletion_;
   std::vector<Header> addedHeaders_;
   std::vector<Header> headers_;
   JsonRecord json_;

@@ -61,7 +61,7 @@ void SendTopic::admit(const RecordNeeds& needs) {
                     "it first with "
                     "klamm topics --create --topic {0} --partitions NUMBER, or add --repartition",
                     name_));
-  if (needs.timestamp >= 0) checkAge(needs.timestamp);
+  if (needs.timestamp >= 0 && !needs.mayExpire) checkAge(needs.timestamp);
   if (found_->partitions == 0 && needs.keepsPartition) create(needs.partitionCount);
   if (found_->partitions == 0) letBrokerCreate();
   if (needs.keepsPartition && needs.hasKey && needs.partitionCount > 0 && needs.partitionCount != found_->partitions)
@@ -85,22 +85,27 @@ TopicSettings SendTopic::readSettings() {
 
 void SendTopic::checkAge(std::int64_t timestamp) {
   const auto refuse = [&](std::string_view reason) {
-    throw std::invalid_argument(fmt::format(
-        "{0}. Use klamm copy, or create the topic first with klamm topics --create --topic {1} --partitions "
-        "NUMBER --config retention.ms=-1",
-        reason, name_));
+    // An earlier line may have created the topic.
+    const std::string cure =
+        found_->partitions == 0
+            ? fmt::format(
+                  "create the topic first with klamm topics --create --topic {} --partitions NUMBER --config "
+                  "retention.ms=-1",
+                  name_)
+            : fmt::format(
+                  "run klamm configs --alter --topic {} --add-config retention.ms=-1 and send the input from "
+                  "this line on",
+                  name_);
+    throw std::invalid_argument(
+        fmt::format("{}. Use klamm copy, or {}. To send it anyway, add --allow-deletion", reason, cure));
   };
   if (!limits_) {
     const TopicSettings settings = readSettings();
     if (settings.empty() && isNew_) refuse("the line has a timestamp, and the retention of a new topic is unknown");
     limits_ = TopicLimits::of(settings);
   }
-  if (!limits_->expires(timestamp, systemClock().wallMillis())) return;
-  if (isNew_) refuse("the record is older than the retention of a new topic, which would delete it at once");
-  // Someone has chosen this topic's retention, and tests of retention need such records.
-  say(fmt::format("warning: records are older than the retention.ms of topic '{}', which may delete them at once",
-                  name_));
-  limits_ = TopicLimits();
+  if (limits_->expires(timestamp, systemClock().wallMillis()))
+    refuse("the record is older than the topic's retention.ms, which would delete it at once");
 }
 
 }  // namespace klamm::tools

@@ -15,6 +15,7 @@ struct RecordNeeds {
   bool hasKey = false;
   std::int32_t partitionCount = -1;  ///< of the topic that it comes from, or -1
   std::int64_t timestamp = -1;
+  bool mayExpire = false;
 };
 
 /// Every call but cancel() may block. Threading: one thread at a time, except for cancel().
@@ -25,7 +26,7 @@ class SendTopic {
 
   /// Does nothing the second time.
   void find();
-  /// Throws std::invalid_argument if the topic would misplace the record, or is new and would delete it at once.
+  /// Throws std::invalid_argument if the topic would misplace the record, or delete it at once.
   void admit(const RecordNeeds& needs);
   void cancel();
 

@@ -80,7 +80,7 @@ class Site:
 
     def send(self, topic: str, records: Iterable[dict[str, Any]]) -> None:
         if data := json_lines(records):
-            run(BIN / "klamm", "send", topic, "-b", self.bootstrap, "--json", data=data)
+            run(BIN / "klamm", "send", topic, "-b", self.bootstrap, "--json", "--allow-deletion", data=data)
 
     def partitions(self, topic: str) -> int:
         return len(self.wire.metadata()[1].get(topic, []))
@@ -292,11 +292,25 @@ class Refusals(CopyTest):
         self.assertIn("Copied 0 more", self.copy(source, first, "--config", "retention.ms=-1", "--resume"))
         self.copy(source, second, "--allow-deletion")
         self.assert_refused(f"klamm configs --alter --topic {third} --add-config retention.ms=-1", source, third)
-        self.assert_refused("exists with another retention.ms", source, third, "--config", "retention.ms=-1")
+        self.assert_refused("another retention.ms.*or remove --config", source, third, "--config", "retention.ms=-1")
         self.here.wire.set_config(third, "retention.ms", "-1")
         self.assertIn("differs from the source in retention.ms", self.copy(source, third))
         for target in (first, second, third):
             self.assertEqual(self.here.records(target), self.here.records(source))
+
+    def test_a_target_that_keeps_less_than_the_source_is_refused(self) -> None:
+        source = self.here.topic(1, numbered(0, 2))
+        for name in ("retention.ms", "retention.bytes"):
+            target = self.here.topic(settings={name: DAY})
+            for words in ([], ["--resume"]):
+                self.assert_refused(f"source may keep.*{name}=-1.*--allow-deletion", source, target, *words)
+            self.copy(source, target, "--config", f"{name}={DAY}")
+            self.copy(source, target, "--resume", "--allow-deletion")
+        target = self.here.topic()
+        self.assert_refused("source may keep", self.here.topic(1, numbered(0, 2), COMPACTED), target)
+        self.assert_refused("source may keep", source, target, "--without-settings")
+        self.assert_refused("Add --config retention.ms=-1", source, new_name(), "--without-settings")
+        self.assertEqual(self.here.values(target), [])
 
     def test_an_old_record_after_new_ones_stops_the_copy(self) -> None:
         source, target = self.here.topic(1, numbered(0, 3) + numbered(3, 4, timestamp=NOW - 30 * DAY)), new_name()
@@ -318,7 +332,7 @@ class Refusals(CopyTest):
         source, used = self.here.topic(1, numbered(0, 2)), self.here.topic(1, [{"value": "own"}])
         self.assert_refused("the same topic", source, source, "--append")
         self.assert_refused("has records.*--append", source, used)
-        self.assert_refused("no copy to it has run", source, used, "--resume")
+        self.assert_refused("no progress of a copy from this source", source, used, "--resume")
         self.assert_refused("partition count.* is 2, and the source's is 1", source, self.here.topic(2))
         self.assert_refused(f"does not exist. Did you mean {source}", source + "s", "--to-file", self.file)
         self.assertFalse(self.file.exists())
@@ -436,6 +450,29 @@ class Resuming(CopyTest):
         self.assertEqual(process.wait(60), 1)
         self.assertLess(self.here.count(target), 600)
 
+    def test_appending_resumes_only_with_the_progress_of_its_source(self) -> None:
+        first, target = self.here.topic(1, numbered(0, 1)), new_name()
+        second = self.here.topic(1, numbered(1, 2) + numbered(2, 3, timestamp=NOW - 30 * DAY))
+        both = ["--append", "--resume"]
+        self.copy(first, target, *both)
+        self.assert_refused("--append without --resume", second, target, *both)
+        self.assert_refused("repeat the command with --resume", second, target, "--append")
+        self.copy(second, target, *both, "--allow-deletion")
+        self.assert_refused("no progress", first, target, *both)
+        self.environment["XDG_STATE_HOME"] = str(self.folder / "empty")
+        self.assert_refused("no progress", second, target, *both)
+        self.assertEqual(self.here.values(target), list("012"))
+
+    def test_a_lost_response_repeats_nothing_without_idempotence(self) -> None:
+        source = self.here.topic(1, numbered(0, 5))
+        with cluster_tool("-n", 1, "--fault-port", 0) as nodes, Wire(nodes["bootstrap"]) as wire:
+            words = [source, "--to-bootstrap-server", nodes["bootstrap"]]
+            words += repeated("--to-command-property", "enable.idempotence=false", "message.send.max.retries=5")
+            read_url(nodes["faults"], "drop-responses Produce")
+            self.assert_refused("retries=0(.|\n)*--resume", *words)
+            self.copy(*words, "--resume")
+            self.assertEqual(Site(nodes["bootstrap"], wire).records(source), self.here.records(source))
+
     def test_records_that_the_source_has_deleted_meanwhile(self) -> None:
         source, target = self.here.topic(1, numbered(0, 2)), new_name()
         self.copy(source, target)
@@ -446,8 +483,12 @@ class Resuming(CopyTest):
         self.assertEqual(self.here.values(target), list("0145"))
 
     def test_tombstones_that_the_source_may_have_dropped(self) -> None:
-        source = self.here.topic(1, numbered(0, 2), {"cleanup.policy": "compact", "delete.retention.ms": "1"})
-        self.copy(source, "--to-file", self.file)
+        source = self.here.topic(1, numbered(0, 2), {"cleanup.policy": "compact", "delete.retention.ms": "0"})
+        for words in ([source, new_name()], [source, "--to-file", self.file]):
+            self.assert_refused("dropped tombstones.*--allow-gaps", *words)
+            self.assert_refused("dropped tombstones.*--allow-gaps", *words, "--resume")
+            self.copy(*words, "--resume", "--allow-gaps")
+            self.assertIn("Copied 0 more", self.copy(*words, "--resume"))
         self.here.send(source, [{"key": "0", "value": None}])
         self.assert_refused("dropped tombstones", source, "--to-file", self.file, "--resume")
 
@@ -457,7 +498,8 @@ class Resuming(CopyTest):
         peer.run(f"init {source}", "begin", f"send {source} a", "commit", "begin", f"send {source} aborted", "abort")
         peer.run("begin", f"send {source} b")
         self.here.send(source, [{"value": "c"}])
-        self.assert_refused("open transaction holds partition 0", source, target, "--timeout", "2s")
+        ignored = ["-X", "isolation.level=read_uncommitted"]
+        self.assert_refused("open transaction holds partition 0", source, target, "--timeout", "2s", *ignored)
         self.assertEqual(self.here.values(target), ["a"])
         command = [BIN / "klamm", "copy", source, target, "--resume"]
         process = self.spawn(*command, env=self.environment, stderr=subprocess.PIPE, stdout=subprocess.DEVNULL)

@@ -51,9 +51,20 @@ class SendTest(RecordCommandTest):
             )
         self.assertEqual(self.partitions("refused"), 0)
         lines = json_lines([{"value": "plain"}, {"value": "new", "timestamp": NOW}, {"value": "old", "timestamp": OLD}])
-        self.assert_fails("line 3: .*retention", "send", "created", "--json", data=lines)
+        self.assert_fails(
+            "line 3: .*retention.*configs --alter --topic created", "send", "created", "--json", data=lines
+        )
         self.assertCountEqual(self.fields("created", "value"), [("plain",), ("new",)])
-        self.assertIn(b"warning: records are older", run(*self.command("send", "created", "--json"), data=lines).stderr)
+
+    def test_an_expired_record_is_refused_for_a_topic_that_exists_and_each_cure_works(self) -> None:
+        self.wire.create_topics(["exists"])
+        old = json_lines([{"value": "old", "timestamp": OLD}])
+        self.assert_fails("--add-config retention.ms=-1.*--allow-deletion", "send", "exists", "--json", data=old)
+        run(*self.command("configs", "--alter", "--topic", "exists", "--add-config", "retention.ms=-1"))
+        self.send("exists", "--json", data=old)
+        self.assertEqual(self.fields("exists", "timestamp"), [(OLD,)])
+        self.send("expiring", "--json", "--allow-deletion", data=old)
+        self.assert_fails("--allow-deletion needs --json", "send", "exists", "--allow-deletion", "v")
 
     def test_windows_line_ends_and_a_byte_order_mark_are_not_data(self) -> None:
         self.wire.create_topics(["windows"])
