@@ -49,7 +49,7 @@ class TopicSource : public Source {
           mayHaveDroppedTombstones(contents_, from.time, systemClock().wallMillis()))
         problems.push_back(fmt::format(
             "Topic '{}' may have dropped tombstones that the copy lacks: its delete.retention.ms has passed. Raise "
-            "that and copy to a new target, or add --allow-gaps.",
+            "that and copy to a new target, or add --resume --allow-gaps.",
             contents_.topic));
       return problems;
     } catch (const OffsetOutOfRangeException&) {
