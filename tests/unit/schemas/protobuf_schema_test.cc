@@ -342,7 +342,7 @@ TEST(ProtobufFormat, NamesThePathOfABadValue) {
   const auto schema = proto(kValuesProto);
   for (const auto& [json, error] : Table{{R"({"list":[{},{"myInt":2147483648}]})", "M.list[1].myInt: expected int32"},
                                          {R"({"m":{"1":{"z":1}}})", R"(M.m["1"].z: M has no such field)"},
-                                         {R"({"myInt":1.5})", "found 1.5"},
+                                         {R"({"myInt":1.5})", "M.myInt: expected int32"},
                                          {R"({"myInt":1,"my_int":1})", "twice"},
                                          {R"({"f":1e39})", "expected float"},
                                          {R"({"e":["C"]})", "M.e[0]"},
