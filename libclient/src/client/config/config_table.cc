@@ -96,7 +96,7 @@ void logUnknown(const Config& config, std::string_view name, ClientKind client, 
   for (const ConfigSpec& key : serializerKeys()) known.push_back(key.name);
   const std::string_view nearest = nearestKey(name, known);
   // A password that a line break or a space has separated from its key arrives here too, without a value.
-  const bool isKey = name.size() <= 100 && name.find_first_not_of(kKeyCharacters) == std::string_view::npos &&
+  const bool isKey = name.size() <= 100 && name.find_first_of(": ") == std::string_view::npos &&
                      (!nearest.empty() || config.find(name)->find_first_not_of('=') != std::string::npos);
   log.warn("unknown configuration key {} is ignored{}", isKey ? name : "[hidden]",
            nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest));

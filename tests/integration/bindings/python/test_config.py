@@ -205,8 +205,7 @@ def test_message_max_bytes_does_not_limit_dead_letters(kafka, tmp_path):
     consumer = klamm.ParallelConsumer(config, ordering="partition", attempts=1, dead_letter_topic="dead")
     consumer.run(["t"], lambda record: consumer.stop() if record.value == b"last" else 1 / 0)
     (tmp_path / "config").write_text("message.max.bytes=1000")
-    selection = ("--topic", "dead", "--origin", "t", "--from-beginning")
-    tool("redrive", "-b", kafka.bootstrap_servers, *selection, "--command-config", tmp_path / "config")
+    tool("redrive", "-b", kafka.bootstrap_servers, "--topic", "dead", "--command-config", tmp_path / "config")
     assert kafka.values("t") == [bytes(2000), b"last", bytes(2000)]
 
 
@@ -318,9 +317,8 @@ def test_tls_mistakes_are_reported_without_the_key(tmp_path, monkeypatch, lines,
 
 
 def test_control_characters_cannot_forge_a_log_line(caplog):
-    settings = ENV | {"client.rack": "${env:a\nb\x1b[2J\x9b\xe4}"}
-    klamm.Admin({"bootstrap.servers": "localhost:1"} | settings).close()
-    words = [word for key, value in settings.items() for word in ("-X", f"{key}={value}")]
-    printed = tool("doctor", "-b", "localhost:1", *words, check=False).stderr.decode()
+    key = "a\nb\x1b[2J\x9b\xe4"
+    klamm.Admin({"bootstrap.servers": "localhost:1", key: "1"}).close()
+    printed = tool("doctor", "-b", "localhost:1", "-X", f"{key}=1", check=False).stderr.decode()
     for text in (caplog.text, printed):
-        assert "${env:a b [2J  \xe4} stays as it is" in text
+        assert "key a b [2J  \xe4 is ignored" in text
