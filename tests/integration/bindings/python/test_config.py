@@ -205,7 +205,8 @@ def test_message_max_bytes_does_not_limit_dead_letters(kafka, tmp_path):
     consumer = klamm.ParallelConsumer(config, ordering="partition", attempts=1, dead_letter_topic="dead")
     consumer.run(["t"], lambda record: consumer.stop() if record.value == b"last" else 1 / 0)
     (tmp_path / "config").write_text("message.max.bytes=1000")
-    tool("redrive", "-b", kafka.bootstrap_servers, "--topic", "dead", "--command-config", tmp_path / "config")
+    selection = ("--topic", "dead", "--origin", "t", "--from-beginning")
+    tool("redrive", "-b", kafka.bootstrap_servers, *selection, "--command-config", tmp_path / "config")
     assert kafka.values("t") == [bytes(2000), b"last", bytes(2000)]
 
 
